@@ -9,14 +9,14 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use config::{Cluster, SHIPPED, Tls};
+use gridseal_client::{ApiRequest, Client, trust_ca_file};
 use local_cluster::{NodeProcess, NodeSpec};
 use protocol::request::ALL;
 use protocol::spec::Spec;
 use regex::Regex;
 use serde_json::{Map, Value, json};
-use server::base::config::{Cluster, SHIPPED, Tls};
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{ApiRequest, Client, trust_ca_file};
 
 use crate::common::{Output, binary, gridseal_in};
 

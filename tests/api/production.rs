@@ -4,12 +4,12 @@ use std::path::Path;
 
 use crate::common::http::Request;
 use crate::common::{Cluster, Output, Plan, Response, gridseal, gridseal_in};
+use config::identity;
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::base::canonical::Canonical as _;
 use ledger::log::envelope::signing_bytes;
 use ledger::{Action, Envelope, Epoch, GramsCo2, Settlement, Signature, Timestamp, Wh};
 use serde_json::{Value, json};
-use server::keys::identity;
 
 /// Has a client sign an action with its own key, and submits it at a node.
 fn submit(cluster: &Cluster, id: u64, key: &SigningKey, nonce: u8, action: Action) -> Response {

@@ -7,8 +7,8 @@ use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use config::identity;
 use serde_json::{Value, json};
-use server::keys::identity;
 
 use super::study::{NEIGHBOURS, neighbours};
 use crate::common::{Cluster, Output, Plan, gridseal};

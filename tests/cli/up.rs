@@ -512,7 +512,7 @@ fn the_built_in_cluster_file_can_be_printed() {
     let Output { code, stdout, stderr } = gridseal(&["up", "--print-cluster"]);
     assert_eq!(
         (code, stdout.as_str()),
-        (0, include_str!("../../node/core/server/cluster.toml")),
+        (0, include_str!("../../node/core/config/cluster.toml")),
         "{stderr}"
     );
 }

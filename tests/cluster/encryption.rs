@@ -5,8 +5,8 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use gridseal_client::stream::StreamClient;
 use serde_json::{Value, json};
-use server::client::stream::StreamClient;
 
 use super::membership::{add_voter, epoch, lead, make_key, member};
 use crate::common::cluster::SOON;
@@ -230,7 +230,7 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
         );
     }
 
-    server::client::trust_ca_file(&ca).expect("a certificate");
+    gridseal_client::trust_ca_file(&ca).expect("a certificate");
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let settlement = |n: u64| ledger::Settlement {
         meter: format!("meter-{n}").as_str().try_into().expect("an id"),

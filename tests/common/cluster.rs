@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use config::identity;
+use gridseal_client::reader_token;
 use local_cluster::{NodeAddresses, NodeProcess, NodeSpec, Proxy, cluster_file, free_address, read_log};
 use rustix::process::{Pid, Signal};
 use serde_json::Value;
 use server::base::seams::{Clock as _, SystemClock};
-use server::keys::{identity, reader_token};
 use tokio::runtime::Runtime;
 
 use super::http::{Request, Response};

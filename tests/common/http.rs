@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use config::identity::os_entropy;
 use serde_json::Value;
-use server::keys::identity::os_entropy;
 
 use super::wait::{SOON, eventually};
 

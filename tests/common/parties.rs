@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
+use config::identity;
 use ed25519_dalek::SigningKey;
+use gridseal_client::reader_token;
 use ledger::base::canonical::Canonical as _;
 use ledger::{Action, Genesis, Grant, Role, Timestamp};
 use local_cluster::{NodeProcess, NodeSpec, free_address, read_log};
 use serde_json::{Value, json};
-use server::keys::{identity, reader_token};
 
 use super::cluster::SOON;
 use super::http::{Request, Response};

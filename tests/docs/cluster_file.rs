@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use config::{Cluster, SHIPPED, Tls};
 use regex::Regex;
-use server::base::config::{Cluster, SHIPPED, Tls};
 
 use super::page::Page;
 

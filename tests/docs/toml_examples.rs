@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use server::base::config::{Cluster, Tls};
+use config::{Cluster, Tls};
 use study::Study;
 use toml::{Table, Value};
 

@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
+use config::identity;
 use ledger::Role;
 use serde_json::Value;
-use server::keys::identity;
 
 use crate::common::Output;
 use crate::common::parties::{Parties, Party};

@@ -2,9 +2,9 @@
 
 use std::fs;
 
+use config::identity;
 use ledger::Action;
 use serde_json::{Value, json};
-use server::keys::identity;
 
 use super::{book_and_await_proof, clerk};
 use crate::common::Output;

@@ -3,8 +3,8 @@
 
 use std::fs;
 
+use config::Cluster;
 use serde_json::{Value, json};
-use server::base::config::Cluster;
 
 use super::hosts::{Running, refused, with_card};
 use super::renewal::remove_records;

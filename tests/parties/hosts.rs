@@ -5,12 +5,12 @@ use std::fs;
 use std::path::Path;
 use std::process::{Child, Stdio};
 
+use config::identity::card::Card;
+use config::identity::host_certificate::HostCertificate;
+use config::identity::{key_x, public};
 use local_cluster::free_address;
 use serde_json::Value;
 use server::base::seams::{Clock as _, SystemClock};
-use server::keys::identity::card::Card;
-use server::keys::identity::host_certificate::HostCertificate;
-use server::keys::identity::{key_x, public};
 
 use crate::common::cluster::SOON;
 use crate::common::parties::{NAMES, Parties, Party};
@@ -89,7 +89,7 @@ pub(super) fn refused(party: &Party, arguments: &[&str], code: i32, expected: &s
 
 /// What the party's own node knows of all nodes.
 fn survey(party: &Party) -> Option<Value> {
-    let file = server::base::config::Cluster::read(&party.dir.join("cluster.toml")).expect("valid");
+    let file = config::Cluster::read(&party.dir.join("cluster.toml")).expect("valid");
     let api = &file.node(party.id).expect("listed").api;
     let call = [
         "call",

@@ -2,8 +2,8 @@
 
 use std::fs;
 
+use config::Cluster;
 use jiff::{SignedDuration, Timestamp};
-use server::base::config::Cluster;
 
 use super::hosts::{Running, with_card};
 use crate::api::browser::walk;

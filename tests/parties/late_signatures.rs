@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 use std::thread;
 
+use config::identity::{key_x, public};
 use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Grant, Limit, Role, SealPolicy};
 use serde_json::{Value, json};
-use server::keys::identity::{key_x, public};
 
 use crate::common::cluster::SOON;
 use crate::common::parties::{Parties, Party};

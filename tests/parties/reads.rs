@@ -1,13 +1,14 @@
 //! Private reads with real nodes: the page in a browser, the nodes' own tokens, and an import with only the
 //! role `metering`.
 
+use config::identity;
 use ed25519_dalek::SigningKey;
+use gridseal_client::reader_token;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
 use ledger::model::contract::{Delivery, Direction, Terms};
 use ledger::{Action, Epoch, GramsCo2, Grant, MicroCurrency, Role, Settlement, Timestamp, Wh};
 use serde_json::{Value, json};
-use server::keys::{identity, reader_token};
 
 use crate::api::browser::walk;
 use crate::common::cluster::SOON;

@@ -5,13 +5,13 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
 use std::process::Stdio;
 
+use config::identity::card::Card;
+use config::identity::host_certificate::HostCertificate;
 use ed25519_dalek::SigningKey;
 use ledger::Timestamp;
 use ledger::state::rules_version::NEWEST;
 use serde_json::{Value, json};
 use server::base::seams::{Clock as _, SystemClock};
-use server::keys::identity::card::Card;
-use server::keys::identity::host_certificate::HostCertificate;
 
 use super::hosts::{Running, refused, with_card};
 use crate::common::cluster::SOON;

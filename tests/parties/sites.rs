@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
-use server::keys::identity::{key_x, public};
+use config::identity::{key_x, public};
 
 use crate::common::cluster::SOON;
 use crate::common::http::Request;

@@ -43,7 +43,7 @@ pub(super) fn note_accepted(reports: &[Report]) {
 
 /// Prints the causes to standard output, for `--json`.
 pub(super) fn print_json(reports: &[Report]) {
-    server::outln!("{:#}", serde_json::json!({ "causes": reports }));
+    terminal::outln!("{:#}", serde_json::json!({ "causes": reports }));
 }
 
 /// Each name once, in the order of its first cause.
@@ -86,7 +86,7 @@ fn lines(reports: &[Report]) -> Vec<String> {
 mod tests {
     use ::causes::{Cause as _, Command, Remedy};
     use clap::CommandFactory as _;
-    use server::base::config::Exposure;
+    use config::Exposure;
 
     use super::*;
     use crate::cli::Cli;

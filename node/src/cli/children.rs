@@ -15,6 +15,7 @@ use std::{fs, io};
 
 use local_cluster::{NodeProcess, NodeSpec, last_log_line};
 use rustix::process::Signal;
+use terminal::errln;
 use tokio::net::UnixStream;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -22,7 +23,6 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::Failure;
 use super::fault_controller::{FaultController, Process};
-use server::errln;
 
 pub(super) use local_cluster::NodeSpec as Recipe;
 
@@ -103,7 +103,7 @@ fn broken(spec: &NodeSpec, error: &io::Error) -> Failure {
 /// Renames the previous run's log to `log.old`.
 pub(super) fn rotate_log(log: &Path) -> io::Result<()> {
     if let Some(directory) = log.parent() {
-        server::keys::identity::create_private_dir(directory)?;
+        config::identity::create_private_dir(directory)?;
     }
     match fs::rename(log, log.with_extension("old")) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),

@@ -4,9 +4,9 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, CommandFactory as _};
 use clap_complete::Shell;
 use protocol::request;
+use terminal::output;
 
 use super::{Cli, Failure};
-use server::base::output;
 
 /// Print a script with which your shell completes commands, options and the actions of `call`.
 #[derive(Debug, Args)]

@@ -6,17 +6,17 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use config::identity::key_x;
+use gridseal_client::Client;
 use protocol::request;
 use protocol::response::node::cluster::Unlinked;
 use serde_json::json;
+use terminal::outln;
 
 use super::Failure;
 use super::support::admin::{self, AdminOptions};
 use super::support::client;
 use super::support::poll::Poll;
-use server::client::Client;
-use server::keys::identity::key_x;
-use server::outln;
 
 /// How long the nodes may disagree or be silent, as they can right after an election.
 const TIMEOUT: Duration = Duration::from_secs(5);

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use config::Exposure;
 use forward::{Config, Error};
 use ledger::Role;
 use tokio::signal::unix::{SignalKind, signal};
@@ -12,7 +13,6 @@ use tracing_subscriber::EnvFilter;
 use super::support::client::Connection;
 use super::support::plain_text;
 use super::{Failure, causes, refusals};
-use server::base::config::Exposure;
 
 /// Records the readings of a site's meters from MQTT, and books their totals whenever the cluster can be
 /// reached.
@@ -94,7 +94,7 @@ impl Forward {
             }
         };
         if self.dry_run {
-            return Ok(forward::dry_run(&config, |line| server::outln!("{line}"), stop).await?);
+            return Ok(forward::dry_run(&config, |line| terminal::outln!("{line}"), stop).await?);
         }
 
         refusals::needs(Role::Metering, None);

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use clap::Args;
+use config::identity;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use terminal::errln;
 
 use super::{Failure, zone};
-use server::errln;
-use server::keys::identity;
 
 pub(super) const UTC: &str = "UTC";
 

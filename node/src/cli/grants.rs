@@ -4,6 +4,7 @@
 //! stolen key could therefore go on reading through another.
 
 use ::causes::{Accepted, Cause, Command, Remedy, Report};
+use config::identity::key_x;
 use gridseal_client::Client;
 use ledger::{Action, PublicKey, Role, Scope};
 use protocol::Call as _;
@@ -14,7 +15,6 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{Failure, causes};
-use server::keys::identity::key_x;
 
 /// A grant that stays in force, although the key that may have made it is revoked.
 #[derive(Serialize)]

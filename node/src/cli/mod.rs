@@ -31,7 +31,6 @@ mod member;
 mod node;
 mod ppa;
 mod printed_commands;
-mod progress;
 mod recover;
 mod refusals;
 mod role;
@@ -41,7 +40,6 @@ mod signing;
 mod status;
 mod study;
 mod support;
-mod table;
 mod text;
 mod totals;
 mod up;
@@ -150,12 +148,12 @@ impl fmt::Display for Failure {
     }
 }
 
-impl From<server::client::Error> for Failure {
-    fn from(error: server::client::Error) -> Self {
+impl From<gridseal_client::Error> for Failure {
+    fn from(error: gridseal_client::Error) -> Self {
         match error {
-            server::client::Error::Refused(message) => Self::Refused(message),
-            server::client::Error::Impossible(message) => Self::Usage(message),
-            server::client::Error::NoAnswer(message) => Self::Unavailable(message),
+            gridseal_client::Error::Refused(message) => Self::Refused(message),
+            gridseal_client::Error::Impossible(message) => Self::Usage(message),
+            gridseal_client::Error::NoAnswer(message) => Self::Unavailable(message),
         }
     }
 }
@@ -170,14 +168,14 @@ impl From<admin::Failure> for Failure {
     }
 }
 
-impl From<server::base::config::ConfigError> for Failure {
-    fn from(error: server::base::config::ConfigError) -> Self {
+impl From<config::ConfigError> for Failure {
+    fn from(error: config::ConfigError) -> Self {
         Self::Usage(error.to_string())
     }
 }
 
-impl From<server::keys::identity::IdentityError> for Failure {
-    fn from(error: server::keys::identity::IdentityError) -> Self {
+impl From<config::identity::IdentityError> for Failure {
+    fn from(error: config::identity::IdentityError) -> Self {
         Self::Usage(error.to_string())
     }
 }
@@ -187,7 +185,7 @@ impl From<server::keys::identity::IdentityError> for Failure {
 pub fn main() -> ExitCode {
     let cli = match parse().or_else(|error| action_help(&error).ok_or(error)) {
         Ok(cli) => cli,
-        Err(help) => return server::base::help::print(&help, printed_commands::as_called),
+        Err(help) => return terminal::help::print(&help, printed_commands::as_called),
     };
     let outcome = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(workers())
@@ -201,10 +199,10 @@ pub fn main() -> ExitCode {
             outcome
         });
     match outcome {
-        Ok(()) if server::base::output::has_failed() => ExitCode::from(4),
+        Ok(()) if terminal::output::has_failed() => ExitCode::from(4),
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            server::errln!("gridseal: {}", printed_commands::as_called(&failure.to_string()));
+            terminal::errln!("gridseal: {}", printed_commands::as_called(&failure.to_string()));
             ExitCode::from(failure.code())
         }
     }
@@ -246,7 +244,7 @@ fn workers() -> usize {
 
 async fn run(cli: Cli) -> Result<(), Failure> {
     if let Some(ca) = &cli.ca {
-        server::client::trust_ca_file(ca).map_err(|why| Failure::Usage(format!("--ca {why}")))?;
+        gridseal_client::trust_ca_file(ca).map_err(|why| Failure::Usage(format!("--ca {why}")))?;
     }
     let command = cli.command.unwrap_or(Command::Up(cli.up));
     let written = match &command {

@@ -3,12 +3,12 @@
 
 use std::sync::OnceLock;
 
+use config::identity::key_x;
+use gridseal_client::ApiResponse;
 use ledger::{PublicKey, Role, Scope};
 use protocol::id_text::quoted_id;
 
 use super::printed_commands::shell_option;
-use server::client::ApiResponse;
-use server::keys::identity::key_x;
 
 pub(super) const NEEDS_KEY: &str = "this needs your key: pass --key FILE or set GRIDSEAL_KEY";
 

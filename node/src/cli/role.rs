@@ -8,22 +8,23 @@ use std::time::Duration;
 use ::causes::{Accepted, Cause as _};
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
+use config::identity::{self, key_x};
 use gridseal_client::key_file::KEY_MAGIC;
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use ledger::{Role, Scope};
+use proofs::table;
 use protocol::Call as _;
 use protocol::input::ids::normalized;
 use protocol::input::{Json, parse};
 use protocol::request::access;
 use protocol::response::books::write::Pending;
+use terminal::outln;
 
 use super::grants::{self, KeptGrant, Revocation};
 use super::printed_commands::quoted;
 use super::support::client::{self, Connection, random_key};
 use super::support::cluster_file;
-use super::{Failure, causes, table, text};
-use server::keys::identity::{self, key_x};
-use server::outln;
+use super::{Failure, causes, text};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// How much of a public key's file is read. A valid one is much shorter.
@@ -255,7 +256,7 @@ impl List {
             .grants
             .iter()
             .map(|grant| [grant.key.as_str(), &grant.role, &grant.scope]);
-        let row = |cells: [&str; 3]| Vec::from(cells.map(|cell| text::printable(cell).into_owned()));
+        let row = |cells: [&str; 3]| Vec::from(cells.map(|cell| terminal::printable(cell).into_owned()));
         let rows = Vec::from_iter(admins.chain(gateways).chain(grants).map(row));
         outln!("{}", table::render(&["key", "role", "scope"], &[], &rows));
         Ok(())

@@ -4,18 +4,18 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use config::Cluster;
+use config::identity::{self, IdentityError};
 use gridseal_client::{ApiResponse, Client};
 use ledger::Genesis;
 use ledger::state::rules_version::NEWEST;
 use protocol::response::books::write;
 use protocol::response::node::status::RulesStatus;
+use terminal::outln;
 
 use super::support::poll::Poll;
 use super::support::{admin, client, fixed_settings, leader};
 use super::{Failure, text};
-use server::base::config::Cluster;
-use server::keys::identity::{self, IdentityError};
-use server::outln;
 
 /// How long the change may take.
 const TIMEOUT: Duration = Duration::from_secs(60);

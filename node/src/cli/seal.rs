@@ -4,19 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use clap::Args;
+use gridseal_client::{ApiRequest, Client};
 use ledger::Role;
 use proofs::epoch_text;
 use protocol::request::balancing::DueForCaps;
 use protocol::request::{asset, cluster};
 use protocol::response::books::seal::{EpochResult, Held};
 use protocol::response::node::status::Status;
+use terminal::outln;
+use terminal::progress::Progress;
 
-use super::progress::Progress;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
 use super::support::{client, held, sealing};
 use super::{Failure, refusals, text};
-use server::client::{ApiRequest, Client};
-use server::outln;
 
 /// How long a request is retried.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use gridseal_client::Client;
 use meters::EPOCH_SECONDS;
 use protocol::request::cluster;
 
 use super::Failure;
 use super::support::client;
-use server::client::Client;
 
 /// How long to wait for an answer.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::future::join_all;
+use gridseal_client::{Client, simulated_nodes};
 use jiff::tz::TimeZone;
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
 
 use super::Failure;
-use server::client::{Client, simulated_nodes};
 
 /// How long the other nodes may take to report their zones.
 const OTHERS_TIMEOUT: Duration = Duration::from_secs(1);

@@ -57,7 +57,7 @@ impl Drop for Cleanup {
                 }
                 Step::Remove(directory) => {
                     if let Err(e) = std::fs::remove_dir_all(&directory) {
-                        server::errln!("sim: can't remove {}: {e}", directory.display());
+                        terminal::errln!("sim: can't remove {}: {e}", directory.display());
                     }
                 }
             }

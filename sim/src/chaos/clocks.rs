@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{fs, io};
 
+use config::identity;
 use rustix::process::Pid;
-use server::keys::identity;
 
 use super::command;
 use super::layout::Layout;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use server::outln;
+use terminal::outln;
 
 use crate::env::clock::Time;
 

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use checkers::history::History;
+use config::Cluster;
+use config::identity::{self, Identity, node_dir};
 use ed25519_dalek::SigningKey;
 use local_cluster::{NodeAddresses, Proxy, cluster_file};
-use server::base::config::Cluster;
-use server::keys::identity::{self, Identity, node_dir};
 
 use super::cleanup::Cleanup;
 use super::command;

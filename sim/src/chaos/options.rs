@@ -4,7 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use clap::Args;
-use server::base::config::Cluster;
+use config::Cluster;
 
 use super::binaries;
 use super::fault_class::FaultClass;

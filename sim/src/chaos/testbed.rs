@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::wording;
+use config::Cluster;
 use local_cluster::Proxy;
-use server::base::config::Cluster;
 
 use super::cleanup::Cleanup;
 use super::client_network::ClientNetwork;

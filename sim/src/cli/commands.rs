@@ -8,6 +8,7 @@ use checkers::Checker;
 use checkers::coverage;
 use clap::Args;
 use serde_json::json;
+use terminal::outln;
 
 use crate::cli::bench::{self, BenchArgs};
 use crate::clients::history_file;
@@ -28,7 +29,6 @@ use crate::search::shrink::ShrinkArgs;
 use crate::search::{explore_scenario, mutants, sweep};
 use crate::support::output::can_write;
 use crate::support::program;
-use server::outln;
 
 /// The option of the commands whose run has clients.
 #[derive(Args, Clone, Debug)]

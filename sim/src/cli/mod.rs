@@ -122,7 +122,7 @@ pub fn validate(arguments: &[&str]) -> std::io::Result<()> {
 fn execute(command: Command) -> std::io::Result<bool> {
     command.validate()?;
     if env!("SIM_OPT_LEVEL") == "0" && command.is_long() {
-        server::errln!("{}", server::base::output::UNOPTIMISED);
+        terminal::errln!("{}", terminal::output::UNOPTIMISED);
     }
     match command {
         Command::Run(args) => args.history.record(|| commands::run(&args)),
@@ -146,7 +146,7 @@ pub fn main() -> ExitCode {
     crate::support::terminal::escape_all_output();
     let matches = match help::grouped(Cli::command()).try_get_matches() {
         Ok(matches) => matches,
-        Err(message) => return server::base::help::print(&message, str::to_owned),
+        Err(message) => return terminal::help::print(&message, str::to_owned),
     };
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let result = match cli.command {
@@ -154,16 +154,16 @@ pub fn main() -> ExitCode {
         None => examples::write(&cli.example.unwrap_or_default()),
     };
     match result {
-        Ok(true) if server::base::output::has_failed() => ExitCode::from(2),
+        Ok(true) if terminal::output::has_failed() => ExitCode::from(2),
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(error) if cli.json_errors => {
-            server::outln!("{}", serde_json::json!({"error": error.to_string()}));
+            terminal::outln!("{}", serde_json::json!({"error": error.to_string()}));
             ExitCode::from(2)
         }
         Err(e) => {
             let called = PathBuf::from(std::env::args_os().next().unwrap_or_default());
-            server::errln!("{}: {e}", called.file_name().unwrap_or("sim".as_ref()).display());
+            terminal::errln!("{}: {e}", called.file_name().unwrap_or("sim".as_ref()).display());
             ExitCode::from(2)
         }
     }

@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
-use server::outln;
+use terminal::outln;
 
 use super::costs::Costs;
 use super::read::load;

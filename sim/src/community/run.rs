@@ -163,7 +163,7 @@ fn run_fault_free(
     }
 
     if scenario.case.has_programs() {
-        server::errln!("Running the scenario again without faults, for comparison");
+        terminal::errln!("Running the scenario again without faults, for comparison");
     }
     let shared = Rc::new(Shared::new(scenario));
     let quiet = OutputArgs::with_json(output.json);

@@ -7,10 +7,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use checkers::{Checker, Violation};
+use config::{Archiving, Limits, Log, Sealing, Timing};
 use ledger::model::seal::Seal;
 use ledger::model::statement::Kind;
 use ledger::{Epoch, Ledger, ROOT, Timestamp};
-use server::base::config::{Archiving, Limits, Log, Sealing, Timing};
 use server::gateway::Backend as _;
 use study::{Replay, SealFigures};
 

@@ -14,8 +14,8 @@ use checkers::Checker;
 use checkers::Violation;
 use checkers::history::History;
 use checkers::history::services::Services;
+use config::Timing;
 use parking_lot::Mutex;
-use server::base::config::Timing;
 
 use crate::clients::program::{self, Programs};
 use crate::clients::workload::genesis::PEER_PORT;

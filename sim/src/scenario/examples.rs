@@ -4,8 +4,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use server::{errln, outln};
 use tempfile::TempDir;
+use terminal::{errln, outln};
 
 use crate::support::output::write_error;
 use crate::support::program;

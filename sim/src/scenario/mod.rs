@@ -316,7 +316,7 @@ impl RunSpec {
     /// Prints how the meter files were read, for the commands whose report has no notes of single runs.
     pub(crate) fn print_source_notes(&self) {
         for note in self.trade.iter().flat_map(|trade| &trade.sources.notes) {
-            server::errln!("{note}");
+            terminal::errln!("{note}");
         }
     }
 

@@ -1,7 +1,7 @@
 //! Whether the nodes run with a real node's settings, and which values the seed chose otherwise.
 
+use config::{Archiving, Cluster, Limits, Log, Sealing, Timing};
 use serde::{Deserialize, Serialize};
-use server::base::config::{Archiving, Cluster, Limits, Log, Sealing, Timing};
 
 use super::RunSpec;
 

@@ -6,7 +6,7 @@ use std::io;
 use std::path::Path;
 
 use checkers::wording::list;
-use server::base::config::{Cluster, Timing};
+use config::{Cluster, Timing};
 
 use super::RunSpec;
 use super::mistake::read_file;

@@ -11,7 +11,7 @@ use checkers::Checker;
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::json;
-use server::outln;
+use terminal::outln;
 
 use crate::community;
 use crate::faults::moments::Moments;

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::io::{self, ErrorKind, Write as _};
 
-use server::base::output::{self, Stream};
+use terminal::output::{self, Stream};
 
 /// Escapes everything that `outln!` and `errln!` print from now on.
 pub(crate) fn escape_all_output() {

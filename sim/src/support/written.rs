@@ -65,7 +65,7 @@ fn note(path: &Path, content_of: fn(&Path) -> io::Result<Content>) {
     }
 
     if let Err(error) = content_of(path).and_then(|content| update(&Place::of(path)?, content)) {
-        server::errln!(
+        terminal::errln!(
             "warning: can't list {} in {RECORD} beside it, so no later run will replace it: {error}",
             path.display()
         );

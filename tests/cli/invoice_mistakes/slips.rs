@@ -2,8 +2,8 @@
 
 use std::fs;
 
+use proofs::bill::Proof;
 use serde_json::json;
-use server::bill::Proof;
 
 use super::{Fixture, bill_command, days, invoice, preview};
 use crate::cli::bill_chain::remedy;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, fs};
 
+use gridseal_client::https::{certificates, provider};
 use ledger::Timestamp;
 use parking_lot::Mutex;
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
@@ -13,9 +14,7 @@ use rustls::pki_types::pem::{self, PemObject as _};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{CertificateError, Error, RootCertStore, ServerConfig};
 
-use crate::base::config::{HttpsFiles, split_scheme};
-use crate::base::https::{certificates, provider};
-use crate::base::seams::{Clock as _, SystemClock};
+use crate::cluster::{HttpsFiles, split_scheme};
 
 /// A certificate with its key, checked to belong together. Clones share it.
 #[derive(Clone)]
@@ -28,11 +27,13 @@ impl fmt::Debug for HttpsIdentity {
 }
 
 impl HttpsIdentity {
-    pub(crate) fn new(config: ServerConfig, chain: Vec<CertificateDer<'static>>) -> Self {
+    /// Serves with `config`, whose certificates are `chain`.
+    pub fn new(config: ServerConfig, chain: Vec<CertificateDer<'static>>) -> Self {
         HttpsIdentity(Arc::new(Mutex::new((Arc::new(config), chain))))
     }
 
-    pub(crate) fn config(&self) -> Arc<ServerConfig> {
+    /// The settings for the next connection.
+    pub fn config(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.0.lock().0)
     }
 
@@ -45,12 +46,12 @@ impl HttpsIdentity {
     /// Reads both files again, for new connections to a node that clients reach at `address`.
     ///
     /// # Errors
-    /// As [`HttpsIdentity::load`], the new certificate is not valid now, or the previous one names that host
+    /// As [`HttpsIdentity::load`], the new certificate is not valid at `now`, or the previous one names that host
     /// and the new one doesn't. The previous one then stays in use.
-    pub fn reload(&self, files: &HttpsFiles, address: Option<&str>) -> Result<(), String> {
+    pub fn reload(&self, files: &HttpsFiles, address: Option<&str>, now: Timestamp) -> Result<(), String> {
         let (config, chain) = Self::load(files)?.0.lock().clone();
         let file = files.cert.display();
-        let now = Duration::from_millis(SystemClock.now().get());
+        let now = Duration::from_millis(now.get());
         // Clients may not need the rest of the chain, such as an expired cross-signature.
         for (certificate, which) in chain.iter().zip(["the certificate", "its issuer's certificate"]) {
             let (problem, at) = match error_at(certificate, now) {

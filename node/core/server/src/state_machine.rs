@@ -600,6 +600,7 @@ fn sealed_epochs(entry: &Entry) -> impl Iterator<Item = Epoch> {
 
 #[cfg(test)]
 mod tests {
+    use config::Archiving;
     use ed25519_dalek::Signer as _;
     use ledger::base::canonical::Canonical as _;
     use ledger::checkpoint::{Anchor, Certificate};
@@ -608,7 +609,6 @@ mod tests {
     use raft::FileDisk;
 
     use super::*;
-    use crate::base::config::Archiving;
     use crate::checkpoint::verifier::Local;
     use crate::gateway::sign_envelope;
     use crate::keys::last_signed::{LastSigned, Signed};

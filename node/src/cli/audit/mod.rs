@@ -4,12 +4,12 @@ pub(super) mod reader;
 
 use clap::Args;
 use serde_json::json;
+use terminal::outln;
 
 use self::reader::Source;
 use super::Failure;
 use super::support::client;
 use server::audit::replay::Report;
-use server::outln;
 
 /// Replay the whole log from the genesis on this machine, and compare every certified block with the result.
 ///

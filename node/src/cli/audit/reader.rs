@@ -6,13 +6,15 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use config::{Archiving, identity};
+use gridseal_client::{ApiRequest, Client};
 use jiff::tz::TimeZone;
 use ledger::crypto::jws::base64url_decode;
 use ledger::{Applied, Digest, Entry, Genesis, Ledger, Role};
 use protocol::request;
 use protocol::response::books::audit::{Block, LogChunk};
+use terminal::progress::Progress;
 
-use crate::cli::progress::Progress;
 use crate::cli::support::input_limit::LimitOption;
 use crate::cli::support::local_nodes::{at, readable};
 use crate::cli::support::{client, cluster_file, disk_source};
@@ -20,10 +22,7 @@ use crate::cli::{ClusterPaths, Failure, refusals, text};
 use server::audit::NOT_KEPT;
 use server::audit::record::{self, Record};
 use server::audit::replay::{AuditError, Replay};
-use server::base::config::Archiving;
-use server::client::{ApiRequest, Client};
 use server::cluster::disk_log;
-use server::keys::identity;
 
 /// How long a node may take to send one chunk.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -63,7 +62,7 @@ impl Source {
         let genesis = identity::read_genesis(&path)?;
 
         for disk in self.from.iter().flat_map(|from| disk_source::candidates(from)) {
-            let manifest = server::keys::identity::backup_manifest_path(&disk);
+            let manifest = config::identity::backup_manifest_path(&disk);
             let checked = self.limit.get().check_disk(&disk, manifest);
             checked.map_err(|error| text::printable_failure(error.into()))?;
         }

@@ -13,12 +13,14 @@ use admin::backup::acknowledged::Acknowledged;
 use admin::backup::host_files::HostFiles;
 use admin::backup::staging::{self, Staging};
 use clap::Args;
+use config::{Cluster, SHIPPED, identity};
 use ledger::{Genesis, NodeId};
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
 use raft::FileDisk;
 use raft::offline::{self, Image};
 use serde_json::json;
+use terminal::{errln, outln};
 
 use self::repair::Repairer;
 use super::printed_commands::{as_called, quoted};
@@ -28,11 +30,8 @@ use super::support::local_nodes::{self, at};
 use super::support::poll::Poll;
 use super::support::{client, cluster_file, disk_source, fixed_settings};
 use super::{ClusterPaths, Failure};
-use server::base::config::{Cluster, SHIPPED};
 use server::base::seams::{Clock as _, SystemClock};
 use server::cluster::recovery;
-use server::keys::identity;
-use server::{errln, outln};
 
 /// How long the node may take to have on its disk what the cluster had committed when the backup began.
 const CATCH_UP: Duration = Duration::from_secs(10);

@@ -4,7 +4,9 @@
 use std::path::Path;
 use std::time::Duration;
 
+use config::identity;
 use ed25519_dalek::SigningKey;
+use gridseal_client::Client;
 use ledger::crypto::jws::base64url;
 use ledger::{Digest, NodeId};
 use protocol::response::node::status::Status;
@@ -13,8 +15,6 @@ use raft::Attachment;
 use crate::cli::support::poll::Poll;
 use crate::cli::support::{admin, leader};
 use crate::cli::{Failure, text};
-use server::client::Client;
-use server::keys::identity;
 use server::runtime::admin_command::AdminTask;
 
 /// How long the node may take to fetch one file, which allows for a home's line.

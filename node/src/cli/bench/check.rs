@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use gridseal_client::{ApiRequest, ApiResponse, Client, RawResponse};
 use protocol::request::balancing;
 use protocol::response::books::statement::Journal;
 use tokio::time::Instant;
@@ -15,7 +16,6 @@ use super::super::Failure;
 use super::load::LoadResult;
 use super::payload::LABEL;
 use super::population::{Population, Side, Slice, mixed};
-use server::client::{ApiRequest, ApiResponse, Client, RawResponse};
 
 /// The approximate number of one epoch's journals that are compared consecutively.
 const RUN: usize = 1_000;

@@ -7,7 +7,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::Cluster as File;
+use config::identity::host_certificate::{HostCertificate, https_files};
+use config::identity::{self, os_entropy};
 use futures::future::join_all;
+use gridseal_client::{ApiRequest, Client, trust_ca_file};
 use local_cluster::{NodeAddresses, NodeProcess, NodeSpec, cluster_file};
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
@@ -19,11 +23,7 @@ use super::super::Failure;
 use super::super::children::rotate_log;
 use super::super::up::{ready, recipes};
 use crate::cli::support::poll::Poll;
-use server::base::config::Cluster as File;
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{ApiRequest, Client, trust_ca_file};
-use server::keys::identity::host_certificate::{HostCertificate, https_files};
-use server::keys::identity::{self, os_entropy};
 
 /// Nodes of the cluster.
 const NODES: u64 = 3;

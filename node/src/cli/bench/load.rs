@@ -9,9 +9,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use gridseal_client::stream::StreamClient;
+use gridseal_client::{ApiRequest, Client, RawResponse};
 use ledger::Settlement;
 use parking_lot::Mutex;
 use protocol::response::books::write::Accepted;
+use protocol::stream as stream_protocol;
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -22,9 +25,6 @@ use super::payload::{self, Encoder, Encoding};
 use super::population::{FIRST_EPOCH, Population, Slice};
 use super::throttle::Throttle;
 use crate::cli::support::poll::Poll;
-use server::base::stream_protocol;
-use server::client::stream::StreamClient;
-use server::client::{ApiRequest, Client, RawResponse};
 
 /// The pause before a retry.
 const PUSHED_BACK: Duration = Duration::from_millis(5);

@@ -23,13 +23,13 @@ mod sealer;
 mod throttle;
 mod workload;
 
-use server::outln;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
 use ledger::state::rules_version::NEWEST;
 use serde_json::{Value, json};
+use terminal::outln;
 
 use super::{Failure, call};
 use baseline::Baseline;
@@ -116,7 +116,7 @@ impl Bench {
         let machine = Machine::inspect(&self.dir)?;
         eprintln!("{}", machine.line());
         if cfg!(debug_assertions) {
-            eprintln!("{}", server::base::output::UNOPTIMISED);
+            eprintln!("{}", terminal::output::UNOPTIMISED);
         }
         if !machine.is_durable {
             eprintln!(

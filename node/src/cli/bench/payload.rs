@@ -1,5 +1,6 @@
 //! Encodes settlements as requests: one trait, with an implementation per encoding.
 
+use gridseal_client::{ApiRequest, Client, Error};
 use hyper::body::Bytes;
 use ledger::base::canonical::Canonical as _;
 use ledger::model::roster::{RosterId, Row};
@@ -8,7 +9,6 @@ use protocol::Call as _;
 use protocol::request::balancing::{AddRoster, AddSettlement, AddSettlements};
 
 use super::population::{Population, Slice};
-use server::client::{ApiRequest, Client, Error};
 
 /// Turns settlements into a request.
 pub(super) trait Encoder: Send + Sync + std::fmt::Debug {

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use gridseal_client::{ApiRequest, Client};
 use protocol::request::asset::Get;
 use tokio::time::{Instant, sleep_until};
 
 use super::super::Failure;
 use super::latency::Latencies;
-use server::client::{ApiRequest, Client};
 
 const EVERY: Duration = Duration::from_millis(100);
 /// Reads that may be under way at once.

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use proofs::table;
 use serde_json::{Value, json};
+use terminal::thousands;
 
 use super::super::Failure;
-use super::super::table::{self, thousands};
 use super::check::Checked;
 use super::latency::Latencies;
 

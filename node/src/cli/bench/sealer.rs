@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gridseal_client::{ApiRequest, Client};
 use protocol::request::balancing::SealEpoch;
 use protocol::response::books::seal::EpochSealed;
 use serde::de::IgnoredAny;
@@ -15,7 +16,6 @@ use super::cluster::metric_value;
 use super::latency::Latencies;
 use super::report::Seals;
 use crate::cli::support::poll::Poll;
-use server::client::{ApiRequest, Client};
 
 /// The pause between two polls for a certificate.
 const POLL: Duration = Duration::from_millis(20);

@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::try_join_all;
+use gridseal_client::stream::StreamClient;
+use gridseal_client::{ApiRequest, Client};
 use protocol::Call;
 use protocol::request::{asset, contract};
 use raft::DiskWork;
@@ -20,8 +22,6 @@ use super::report::{CpuShares, Row, Seals};
 use super::sealer::Sealer;
 use super::throttle::{RateLimit, Throttle};
 use super::{check, reader};
-use server::client::stream::StreamClient;
-use server::client::{ApiRequest, Client};
 
 /// Streams that the clients of a load share.
 const STREAMS: usize = 8;

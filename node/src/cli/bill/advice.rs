@@ -1,7 +1,9 @@
 //! Says why a bill can't be sent yet, and what the user can do about it.
 
 use causes::{Remedy, Report};
+use gridseal_client::Client;
 use ledger::NodeId;
+use proofs::bill::{Bill, Proof, Unconfirmed};
 use proofs::epoch_text;
 use protocol::id_text::quoted_id;
 use protocol::request::{audit, cluster};
@@ -12,8 +14,6 @@ use serde::Serialize;
 use super::{swapped_parties, wrong_direction};
 use crate::cli::support::{certificate, held, seal_right};
 use crate::cli::text;
-use server::bill::{Bill, Proof, Unconfirmed};
-use server::client::Client;
 
 const GET_SIGNATURES: &str =
     "If that lasts, `gridseal status` shows which nodes are stopped, cut off or have an alarm";

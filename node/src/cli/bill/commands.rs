@@ -4,8 +4,8 @@ use std::path::Path;
 
 use books::InputLimit;
 use causes::Command;
+use proofs::bill::Period;
 use proofs::epoch_text;
-use server::bill::Period;
 
 /// The value of `--since` that stands for no earlier bills.
 pub(super) const NONE: &str = "none";

@@ -1,13 +1,13 @@
 //! Asks a node for the proof of a bill and its causes.
 
 use causes::{Remedy, Report};
+use gridseal_client::{ApiRequest, ApiResponse, Client};
+use proofs::bill::{Cause, Kind, Proof};
 use protocol::request::balancing;
 use protocol::response::books::bill::ProofWithCauses;
 use serde::de::DeserializeOwned;
 
 use crate::cli::Failure;
-use server::bill::{Cause, Kind, Proof};
-use server::client::{ApiRequest, ApiResponse, Client};
 
 /// A node's bill. The proof isn't marked as a draft, and accepts nothing.
 pub(super) struct Fetched {

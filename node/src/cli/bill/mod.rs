@@ -14,9 +14,12 @@ use std::time::Duration;
 use ::causes::{Accepted, Cause as _, Report};
 use books::bills::{self, NewBill, SaveOptions, Sent, SentError};
 use clap::Args;
+use gridseal_client::Client;
 use jiff::tz::TimeZone;
 use ledger::Role;
+use proofs::bill::{Bill, Cause, Format, Invalid, Period, Proof, Since, Unconfirmed};
 use protocol::request::{balancing, cluster};
+use terminal::output;
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -27,9 +30,6 @@ use super::support::client;
 use super::support::input_limit::LimitOption;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
 use super::{Failure, causes, refusals, text};
-use server::base::output;
-use server::bill::{Bill, Cause, Format, Invalid, Period, Proof, Since, Unconfirmed};
-use server::client::Client;
 
 /// How long a request is retried.
 const TIMEOUT: Duration = Duration::from_secs(30);

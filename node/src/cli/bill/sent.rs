@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use books::bills::{self, Findings, Reconciliation, Sent, Source};
-use server::bill::{Bill, Period, Proof};
-use server::client::Client;
+use gridseal_client::Client;
+use proofs::bill::{Bill, Period, Proof};
 
 use super::commands::NONE;
 use super::fetch::fetch;

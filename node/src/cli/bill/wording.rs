@@ -6,8 +6,8 @@ use books::bills::{self, Amounts, Cause, SaveError, Saved, SentError, Source};
 use books::files::folder_of;
 use causes::{Command, Remedy, Report};
 use formatting::{abridged_list, list, short_decimal};
+use proofs::bill::Period;
 use protocol::id_text::quoted_id;
-use server::bill::Period;
 
 use super::commands::{BillCommands, NONE};
 use crate::cli::Failure;

@@ -2,18 +2,18 @@
 
 use std::time::Duration;
 
+use gridseal_client::Client;
 use protocol::request;
 use protocol::response::node::certificate::named;
 use protocol::response::node::cluster::Nodes;
 use protocol::response::node::status::Status;
+use terminal::outln;
 
 use super::{POLL_INTERVAL, TIMEOUT, faulty_nodes};
 use crate::cli::Failure;
 use crate::cli::support::poll::Poll;
 use crate::cli::support::{certificate, leader};
-use server::client::Client;
 use server::fault_injection::{FaultKind, FaultState};
-use server::outln;
 
 /// How long to wait for `cluster.nodes`, which is cached, to show what the nodes have reported.
 const REFRESH: Duration = Duration::from_secs(2);

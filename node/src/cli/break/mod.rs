@@ -9,18 +9,18 @@ use std::time::Duration;
 
 use clap::builder::PossibleValue;
 use clap::{Args, ValueEnum};
+use gridseal_client::{ApiRequest, Client};
 use protocol::request;
 use protocol::response::node::certificate::named;
 use serde_json::json;
+use terminal::outln;
 
 use super::Failure;
 use super::fault_wording::Faults;
 use super::support::poll::Poll;
 use super::support::{client, leader};
-use server::client::{ApiRequest, Client};
 use server::fault_injection::wire::{FaultReport, Injection};
 use server::fault_injection::{FaultKind, FaultState};
-use server::outln;
 
 const PATH: &str = "/api/break";
 /// How long all nodes together may take to answer, to elect a leader, and to catch up after a fault.

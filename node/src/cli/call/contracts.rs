@@ -1,6 +1,7 @@
 //! Shows the notes on writes to contracts. A node sees only the action of a signed request, so the rest of it
 //! is reviewed here.
 
+use gridseal_client::{ApiRequest, ApiResponse, Client};
 use protocol::Call as _;
 use protocol::input::{Json, parse};
 use protocol::request::{contract, meritorder};
@@ -9,7 +10,6 @@ use protocol::review::{SentContracts, boundary_note};
 
 use super::write_notes::{fetch_clock, items};
 use crate::cli::support::ppas;
-use server::client::{ApiRequest, ApiResponse, Client};
 
 /// A merit order may have a note on each of thousands of contracts.
 const MAX_NOTES: usize = 10;

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use gridseal_client::{ApiRequest, ApiResponse, Client, simulated_nodes};
 use protocol::Call as _;
 use protocol::id_text::quoted_id;
 use protocol::request::balancing::{Metered, SetSettlement, SetSettlements};
@@ -13,7 +14,6 @@ use tokio::time::timeout;
 
 use super::write_notes::items;
 use crate::cli::printed_commands::quoted;
-use server::client::{ApiRequest, ApiResponse, Client, simulated_nodes};
 
 /// How long the command waits for a read that it needs only for a note.
 const TIMEOUT: Duration = Duration::from_secs(5);

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use ::causes::{Accepted, Cause as _};
 use clap::Args;
+use gridseal_client::{ApiRequest, ApiResponse, Client};
 use hyper::body::Bytes;
 use protocol::request;
 use protocol::response::books::metering::{CounterReading, Ignored};
@@ -22,6 +23,8 @@ use protocol::response::books::write::Written;
 use protocol::spec::Access;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
+use terminal::help::fitted;
+use terminal::output;
 
 use super::grants::{KeptGrant, Revocation};
 use super::printed_commands::as_called;
@@ -32,9 +35,6 @@ use super::support::epoch_clock::EpochClock;
 use super::support::wait_notice::with_notices;
 use super::{Failure, causes, text};
 use server::api;
-use server::base::help::fitted;
-use server::base::output;
-use server::client::{ApiRequest, ApiResponse, Client};
 
 /// The default number of seconds to keep retrying.
 const DEFAULT_TIMEOUT_S: u64 = 20;

@@ -5,16 +5,16 @@
 //! output, with what a single `gridseal call` would give: `exit_code`, `message` and `body`, and the HTTP
 //! `status`. The process ends with its input.
 
+use gridseal_client::{ApiRequest, Client};
 use hyper::body::Bytes;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::{JSON, notes};
+use crate::cli::Failure;
 use crate::cli::printed_commands::as_called;
 use crate::cli::support::client::print;
-use crate::cli::{Failure, text};
 use server::api;
-use server::client::{ApiRequest, Client};
 
 #[derive(Deserialize)]
 struct Header {
@@ -53,7 +53,7 @@ async fn call(client: &Client, request: &ApiRequest) -> Value {
     let mut lines = Vec::from_iter(
         notes
             .iter()
-            .map(|note| text::printable(&as_called(note)).into_owned()),
+            .map(|note| terminal::printable(&as_called(note)).into_owned()),
     );
     let refusal = (!answer.is_ok()).then(|| answer.clone().ok(&request.action));
     let refusal = refusal.and_then(Result::err).map(Failure::from);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use gridseal_client::{ApiRequest, ApiResponse, Client, simulated_nodes};
 use proofs::epoch_text;
 use protocol::request;
 use protocol::response::books::write::Written;
@@ -12,7 +13,6 @@ use tokio::time::timeout;
 use super::numbers;
 use crate::cli::support::epoch_clock::EpochClock;
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{ApiRequest, ApiResponse, Client, simulated_nodes};
 
 /// How long the command waits for the epoch length, which it needs only for a warning.
 const TIMEOUT: Duration = Duration::from_secs(5);

@@ -5,20 +5,20 @@ use std::path::PathBuf;
 use ::community::layout::Plan;
 use clap::Args;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use gridseal_client::ApiRequest;
 use ledger::Role;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
 use ledger::model::contract::{Change, Delivery};
 use ledger::{Action, AssetUpsert, Epoch, NewContract};
 use protocol::request::{asset, community, contract};
+use terminal::progress::Progress;
 
 use super::changes;
 use super::plan::{Comparison, command, say};
 use super::shared::{FILE, Session, Target};
-use crate::cli::progress::Progress;
 use crate::cli::support::client::random_key;
 use crate::cli::{Failure, text};
-use server::client::ApiRequest;
 
 /// The maximum number of concurrent requests.
 const AT_ONCE: usize = 16;

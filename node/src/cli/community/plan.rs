@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use community::layout::{Observed, Plan};
 use community::{SeriesSet, Stored as _};
+use gridseal_client::ApiRequest;
 use ledger::Role;
 use ledger::crypto::jws::base64url_decode;
 use protocol::request::community::Layout;
@@ -16,7 +17,6 @@ use super::{changes, directions};
 use crate::cli::printed_commands::{command_line, shell_option};
 pub(super) use crate::cli::text::say;
 use crate::cli::{Failure, refusals, text};
-use server::client::ApiRequest;
 
 /// Show what `apply` would change in the cluster, who must sign, and which directions a final run lacks. It
 /// changes nothing.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use community::layout::Ids;
+use gridseal_client::Client;
 use ledger::Role;
 use protocol::request::cluster;
 use study::Operation;
@@ -12,7 +13,6 @@ use study::Operation;
 use crate::cli::support::client::Connection;
 use crate::cli::{Failure, refusals, rules, text, totals};
 use server::api::normalized_id;
-use server::client::Client;
 
 /// The default community file.
 pub(super) const FILE: &str = "community.toml";

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use gridseal_client::Client;
 use protocol::request::cluster::Blocks;
 use protocol::response::books::audit::Block;
 
 use super::super::Failure;
 use super::super::support::wait_notice::WaitNotice;
 use crate::cli::support::poll::Poll;
-use server::client::Client;
 
 /// How long certificates and slower nodes are waited for.
 const TIMEOUT: Duration = Duration::from_secs(60);

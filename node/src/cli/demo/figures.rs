@@ -12,17 +12,17 @@ use std::ops::Range;
 
 use formatting::decimal;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use gridseal_client::Client;
 use protocol::request::{balancing, contract};
 use protocol::response::Sum;
 use protocol::response::books::balance::AnyBalance;
+use terminal::progress::Progress;
+use terminal::{thousands, whole_kwh};
 
 use super::super::Failure;
-use super::super::progress::Progress;
-use super::super::table::{thousands, whole_kwh};
 use super::history;
 use super::street::{GRID, GROUP};
 use super::week::{Kind, Meter, Week};
-use server::client::Client;
 
 /// Reads under way at once.
 const AT_ONCE: usize = 16;

@@ -6,15 +6,15 @@
 //! concurrently where their order doesn't affect the books.
 
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
+use gridseal_client::{ApiRequest, Client};
 use protocol::request::{asset, balancing};
+use terminal::progress::Progress;
 
 use super::super::Failure;
-use super::super::progress::Progress;
 use super::super::support::ppas;
 use super::super::support::sealing::seal_epochs;
 use super::street::{self, GRID, GROUP, Street};
 use super::week::Week;
-use server::client::{ApiRequest, Client};
 
 /// Epochs in one request of settlements.
 const WINDOW: usize = 4;

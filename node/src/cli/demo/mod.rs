@@ -19,13 +19,12 @@ mod week;
 
 use std::path::Path;
 
+use gridseal_client::Client;
+use terminal::{errln, outln, thousands};
 use tokio::time::Instant;
 
 use super::Failure;
-use super::table::thousands;
 pub(super) use own_data::booked_epochs;
-use server::client::Client;
-use server::{errln, outln};
 use street::Street;
 pub(super) use week::Week;
 

@@ -1,13 +1,13 @@
 //! Tells a ledger that a user keeps from one that is empty or has the demonstration. Nothing can be removed
 //! from a ledger.
 
+use gridseal_client::Client;
 use protocol::request::{asset, balancing};
 
 use super::super::Failure;
 use super::street::{self, GRID, GROUP};
 use super::tutorial;
 use super::week::Week;
-use server::client::Client;
 
 /// More assets than the demonstration has, so that a full page has another one.
 const PAGE: usize = 1_000;

@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use config::identity::genesis_path;
+use gridseal_client::{ApiRequest, Client};
 use protocol::request::balancing::Proof;
 
 use super::super::{Failure, verify};
 use super::street::Street;
 use super::week::Week;
-use server::client::{ApiRequest, Client};
-use server::keys::identity::genesis_path;
 
 /// A verified proof and its file.
 #[derive(Debug)]

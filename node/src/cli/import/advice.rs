@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use formatting::abridged_list;
 use import::Window;
+use terminal::thousands;
 
 use super::EPOCH_MS;
 use crate::cli::printed_commands::shell_option;
 use crate::cli::support::seal_right;
-use crate::cli::table::thousands;
 
 /// The number of meters or labels that a list names.
 const MAX_NAMED: usize = 5;

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use gridseal_client::{ApiRequest, Client};
 use import::{Change, Window};
 use ledger::model::allowance::Allowance;
 use ledger::{Action, Epoch};
 use protocol::request::access::Withdraw;
 use protocol::response::Hex;
+use terminal::thousands;
 
 use super::super::Failure;
 use super::super::support::client::random_key;
-use super::super::table::thousands;
-use server::client::{ApiRequest, Client};
 
 /// A batch that waits for consent.
 pub(super) struct Waiting {

@@ -8,9 +8,12 @@ use std::fmt;
 use std::mem::take;
 use std::ops::RangeInclusive;
 
+use gridseal_client::Client;
 use import::{Adjoining, Change, Counts, Entry, Findings, Overruled, Planner, Shares, Stored, Window};
 use protocol::request::cluster::Status;
 use serde_json::json;
+use terminal::progress::Progress;
+use terminal::thousands;
 
 use super::advice::{self, LateMeters};
 use super::approval::Remainder;
@@ -20,12 +23,9 @@ use super::lookup::{Lookup, batches};
 use super::sending::Sender;
 use super::sources::Sources;
 use super::{EPOCH_MS, wording};
-use crate::cli::progress::Progress;
 use crate::cli::support::seal_right;
 use crate::cli::support::sealing::EpochList;
-use crate::cli::table::thousands;
 use crate::cli::{Failure, causes, text};
-use server::client::Client;
 
 const NOTHING_BOOKED: &str = "nothing was booked";
 

@@ -1,26 +1,25 @@
 //! `gridseal import --clear`: sets a meter's totals in a period to 0.
 
 use clap::{ArgGroup, Args};
+use gridseal_client::Client;
 use import::clearing::{Disposition, Plan, would_clear};
 use import::{Conflicts, Window, tidy};
 use jiff::tz::TimeZone;
 use meters::Clock;
+use proofs::bill::Period;
 use protocol::id_text::quoted_id;
 use serde_json::json;
+use terminal::progress::Progress;
+use terminal::{outln, thousands};
 
 use super::EPOCH_MS;
 use super::approval::Remainder;
 use super::lookup::{Lookup, batches, new_meters};
 use super::sending::Sender;
 use super::wording::values;
-use crate::cli::progress::Progress;
 use crate::cli::support::epoch_clock::{EpochClock, LAST};
 use crate::cli::support::seal_right;
-use crate::cli::table::thousands;
 use crate::cli::{Failure, call, text};
-use server::bill::Period;
-use server::client::Client;
-use server::outln;
 
 /// The options that need files. They are refused, because one such as `--flow` would seem to limit what is
 /// cleared.
@@ -195,7 +194,7 @@ impl Request<'_> {
         outln!(
             "Cleared {} of {} from {} to {} ({}).",
             values(cleared),
-            text::printable(self.meter),
+            terminal::printable(self.meter),
             clock.moment(epochs.start),
             clock.moment(epochs.end),
             self.period.zone

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use import::{Counts, Findings, Overruled};
 use meters::{Draft, Layout, Value};
+use terminal::output;
 
 use super::super::{Failure, causes, text};
 use super::conflicts::ConflictOptions;
@@ -11,7 +12,6 @@ use super::figures::Preview;
 use super::reading::{name, read};
 use super::sources::Sources;
 use super::wording;
-use server::base::output;
 
 /// Bytes that are printed at once.
 const ENOUGH: usize = 64 * 1024;
@@ -119,7 +119,7 @@ struct Lines {
 
 impl Lines {
     fn push(&mut self, value: &Value) {
-        self.text.push_str(&text::printable(
+        self.text.push_str(&terminal::printable(
             &serde_json::to_string(value).unwrap_or_default(),
         ));
         self.text.push('\n');

@@ -6,9 +6,9 @@ use std::fmt;
 use std::sync::Arc;
 
 use meters::{Clock, Value};
+use proofs::table;
 
 use crate::cli::ppa::wording::kwh;
-use crate::cli::{table, text};
 
 /// The number of series in the table of a dry run.
 const MAX_SHOWN: usize = 20;
@@ -75,7 +75,7 @@ impl Profiles {
             for side in (0..2).filter(|side| totals[*side] > 0.0 || is_idle && *side == 0) {
                 let flow = if is_idle { "–" } else { ["drawn", "fed in"][side] };
                 let mut row = [&**meter, &**label, flow]
-                    .map(|cell| text::printable(cell).into_owned())
+                    .map(|cell| terminal::printable(cell).into_owned())
                     .to_vec();
                 row.push(format!("{:.3}", totals[side] / 1e3));
                 row.extend(profile.watt_hours[side].iter().zip(profile.quarters).map(

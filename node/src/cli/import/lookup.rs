@@ -8,6 +8,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use gridseal_client::{ApiRequest, Client};
 use import::{Entry, Stored, Window, tidy};
 use protocol::Call;
 use protocol::request::asset;
@@ -17,7 +18,6 @@ use protocol::response::books::statement::{Booking, MeteredEpoch};
 
 use super::super::{Failure, text};
 use crate::cli::support::sealing::EpochList;
-use server::client::{ApiRequest, Client};
 
 /// Requests at once.
 const AT_ONCE: usize = 8;

@@ -23,16 +23,15 @@ mod wording;
 use std::path::PathBuf;
 
 use clap::Args;
+use gridseal_client::Client;
 use import::Files;
 use ledger::Role;
+use terminal::{outln, thousands};
 
 use super::support::client::Credentials;
 use super::support::seal_right;
-use super::table::thousands;
 use super::{Failure, call, refusals, text, totals, zone};
 use figures::Preview;
-use server::client::Client;
-use server::outln;
 use sources::Sources;
 use survey::{Settings, Survey};
 

@@ -3,9 +3,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use gridseal_client::{ApiRequest, Client};
+
 use super::super::Failure;
 use crate::cli::support::poll::Poll;
-use server::client::{ApiRequest, Client};
 
 /// The number of sealed but unarchived values above which the import pauses, to limit the nodes' memory.
 const MAX_VALUES: u64 = 200_000;

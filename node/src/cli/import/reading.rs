@@ -5,9 +5,9 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use meters::{Draft, Layout, Report, Value};
+use terminal::progress::Progress;
 
 use super::super::Failure;
-use super::super::progress::Progress;
 
 const MEGABYTE: u64 = 1_000_000;
 /// The total file size from which progress is shown.

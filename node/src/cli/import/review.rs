@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 
 use import::{are_namesakes, tidy};
 use meters::{Clock, Coverage, Report, Value};
-
-use super::super::table::thousands;
+use terminal::thousands;
 
 /// Meters and values that are named one by one.
 const NAMED: usize = 20;

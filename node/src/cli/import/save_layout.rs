@@ -4,7 +4,7 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 
 use meters::{Clock, Draft, Layout, Reason, Report, Value};
-use server::outln;
+use terminal::outln;
 
 use super::super::{Failure, text};
 use super::figures::Profiles;
@@ -100,7 +100,7 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
     };
     outln!(
         "\nNothing was booked. {next} read such files with --layout {}",
-        text::printable(&target)
+        terminal::printable(&target)
     );
     Ok(())
 }

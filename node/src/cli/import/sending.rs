@@ -7,18 +7,18 @@
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
+use gridseal_client::{ApiRequest, Client};
 use import::{Change, Entry, Window};
 use protocol::Call as _;
 use protocol::request::balancing::{SetSettlement, SetSettlements};
 use protocol::response::books::write::{Pending, SetMany};
+use terminal::progress::Progress;
 
-use super::super::progress::Progress;
 use super::super::support::client::random_key;
 use super::super::support::sealing::{seal_changed_caps, seal_epochs};
 use super::super::{Failure, totals};
 use super::approval::Waiting;
 use super::pace::Pace;
-use server::client::{ApiRequest, Client};
 
 /// Epochs that are booked and sealed together, unless they have more than [`totals::BATCH`] values.
 const GROUP: usize = 64;

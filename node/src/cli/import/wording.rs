@@ -12,9 +12,9 @@ use import::{
 use meters::Clock;
 use meters::overlap::Fate;
 use protocol::id_text::quoted_id;
+use terminal::thousands;
 
 use crate::cli::Failure;
-use crate::cli::table::thousands;
 
 /// The number of labels whose fates are named one by one.
 const MAX_LABELS: usize = 20;

@@ -6,13 +6,13 @@ use std::path::Path;
 use formatting::currency;
 use formatting::quantity::{Figure, Quantity};
 use gridseal_table::toml_file;
+use proofs::bill::ppa_invoice::Letterhead;
 use serde::Deserialize;
 use study::Share;
 use unicode_normalization::UnicodeNormalization as _;
 
 use crate::cli::Failure;
 use crate::cli::support::local_nodes::at;
-use server::bill::ppa_invoice::Letterhead;
 
 pub(super) const EXAMPLE: &str = include_str!("example.toml");
 

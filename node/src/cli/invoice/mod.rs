@@ -12,13 +12,13 @@ use books::invoices::{self, Cause, Prepared, Request};
 use clap::Args;
 use jiff::civil::Date;
 use serde_json::json;
+use terminal::output;
 
 use super::bill::BillCommands;
 use super::support::client;
 use super::support::input_limit::LimitOption;
 use super::support::local_nodes::at;
 use super::{Failure, causes, text};
-use server::base::output;
 
 /// Write a seller's invoice to one buyer, with a number, addresses, VAT and a fee. No node is contacted.
 ///

@@ -5,7 +5,7 @@ use std::path::Path;
 use books::files;
 use books::invoices::{Conflict, Error, Outdated, Reason};
 use formatting::list;
-use server::bill::ppa_invoice::when;
+use proofs::bill::ppa_invoice::when;
 
 use crate::cli::Failure;
 

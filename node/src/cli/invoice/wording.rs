@@ -6,7 +6,7 @@ use books::files::folder_of;
 use books::invoices::{Cause, Note};
 use causes::{Remedy, Report};
 use formatting::{list, short_decimal};
-use server::bill::ppa_invoice::{Supply, when};
+use proofs::bill::ppa_invoice::{Supply, when};
 
 use crate::cli::bill::BillCommands;
 

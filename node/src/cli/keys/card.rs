@@ -4,20 +4,20 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use config::identity::card::{Card, Founders, SignedCard};
+use config::identity::host_certificate::{HostCertificate, https_files};
+use config::identity::{self, os_entropy};
+use config::{Cluster, Tls};
 use ed25519_dalek::SigningKey;
 use ledger::state::rules_version::NEWEST;
+use terminal::{errln, outln};
 
 use crate::cli::Failure;
 use crate::cli::printed_commands::as_called;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::{self, MemberFiles};
 use crate::cli::support::{cards, cluster_file, dial_out};
-use server::base::config::{Cluster, Tls};
 use server::base::seams::{Clock as _, SystemClock};
-use server::keys::identity::card::{Card, Founders, SignedCard};
-use server::keys::identity::host_certificate::{HostCertificate, https_files};
-use server::keys::identity::{self, os_entropy};
-use server::{errln, outln};
 
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("address").required(true).args(["host", "dial_out", "api"]))]
@@ -66,7 +66,7 @@ fn host(text: &str) -> Result<String, String> {
     let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
     match bare.unwrap_or(text).parse::<std::net::Ipv6Addr>() {
         Ok(address) => Ok(format!("[{address}]")),
-        Err(_) if server::base::config::check_address(&format!("{text}:1")).is_ok() => Ok(text.to_owned()),
+        Err(_) if config::check_address(&format!("{text}:1")).is_ok() => Ok(text.to_owned()),
         Err(_) => Err(
             "expected a DNS name or an IP address, without https:// or a port; --api-port sets the port"
                 .to_owned(),
@@ -209,7 +209,7 @@ impl MakeCard {
             ["--api", "--peer"]
         };
         let shares_port = self.is_certified() && self.api_port == self.peer_port;
-        if shares_port || server::base::config::split_scheme(api).1 == peer {
+        if shares_port || config::split_scheme(api).1 == peer {
             return Err(Failure::Usage(format!(
                 "{first} and {second} need different ports"
             )));

@@ -3,19 +3,20 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use config::Cluster;
+use config::identity::card::{Card, Founders, SignedCard};
+use config::identity::{self, key_x};
 use ledger::state::rules_version::NEWEST;
 use ledger::{Genesis, NodeId};
+use proofs::table;
+use terminal::{errln, outln};
 
 use crate::cli::founding_zone::{self, UTC};
 use crate::cli::printed_commands::as_called;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::MemberFiles;
 use crate::cli::support::{cards, dial_out, fixed_settings};
-use crate::cli::{ClusterPaths, Failure, table};
-use server::base::config::Cluster;
-use server::keys::identity::card::{Card, Founders, SignedCard};
-use server::keys::identity::{self, key_x};
-use server::{errln, outln};
+use crate::cli::{ClusterPaths, Failure};
 
 /// The default length of an epoch.
 const EPOCH_SECONDS: u64 = 900;

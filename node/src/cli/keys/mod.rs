@@ -8,23 +8,24 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use config::Tls;
+use config::identity::{self, key_x, os_entropy};
 use ed25519_dalek::SigningKey;
+use gridseal_client::Client;
 use ledger::PublicKey;
 use ledger::crypto::jws::thumbprint;
 use ledger::query::certificate::Proof;
+use proofs::jwks::{self, jwk};
+use proofs::table;
 use protocol::request;
 use serde_json::json;
+use terminal::{errln, outln};
 
 use super::founding_zone::FoundingZone;
 use super::printed_commands::as_called;
 use super::rules::FirstRules;
 use super::support::{cards, client, cluster_file, fixed_settings, member_files, plain_text};
-use super::{ClusterPaths, Failure, table, verify};
-use server::base::config::Tls;
-use server::client::Client;
-use server::keys::identity::{self, key_x, os_entropy};
-use server::keys::jwks::{self, jwk};
-use server::{errln, outln};
+use super::{ClusterPaths, Failure, verify};
 
 /// How long the nodes may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(20);

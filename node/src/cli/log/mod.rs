@@ -12,6 +12,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use clap::Args;
+use gridseal_client::Client;
 use jiff::tz::TimeZone;
 use ledger::{Envelope, Ledger};
 use protocol::request::cluster;
@@ -26,7 +27,6 @@ use super::audit::reader::{Reader, Source, Step};
 use super::{Failure, text};
 use crate::cli::zone::ZoneOption;
 use server::audit::record::Record;
-use server::client::Client;
 
 /// The pause between two requests of --follow.
 const POLL: Duration = Duration::from_millis(500);

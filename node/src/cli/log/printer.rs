@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::lines::{Line, Status};
 use super::wording::Calendar;
-use crate::cli::{Failure, text};
+use crate::cli::Failure;
 
 pub(super) struct Printer<'a> {
     calendar: &'a Calendar,
@@ -113,7 +113,7 @@ impl<'a> Printer<'a> {
     }
 
     fn write(&mut self, line: &str) -> Result<(), Failure> {
-        match writeln!(io::stdout().lock(), "{}", text::printable(line)) {
+        match writeln!(io::stdout().lock(), "{}", terminal::printable(line)) {
             Ok(()) => {}
             Err(error) if error.kind() == ErrorKind::BrokenPipe => self.is_closed = true,
             Err(error) => return Err(Failure::Broken(format!("standard output: {error}"))),

@@ -7,24 +7,24 @@
 use std::path::Path;
 use std::time::Duration;
 
+use config::identity::card::{Card, SignedCard};
+use config::identity::{self, key_x};
 use gridseal_client::{ApiResponse, Client};
 use ledger::{Action, Genesis, NodeId};
 use serde_json::json;
+use terminal::{errln, outln};
 
 use super::TIMEOUT;
+use crate::cli::Failure;
 use crate::cli::printed_commands::as_called;
 use crate::cli::support::admin::{self, AdminOptions};
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::MemberFiles;
 use crate::cli::support::{cards, client, dial_out, leader};
-use crate::cli::{Failure, text};
 use protocol::request::cluster;
 use protocol::response::books::write::Pending;
 use protocol::response::node::status::Status;
 use server::backend::ChangeRefusal;
-use server::keys::identity::card::{Card, SignedCard};
-use server::keys::identity::{self, key_x};
-use server::{errln, outln};
 
 /// How long to wait for a leader if the card can be accepted without one. It allows for an election.
 const KNOWN_CARD_TIMEOUT: Duration = Duration::from_secs(15);
@@ -103,7 +103,7 @@ fn add_to_files_only(addition: &Addition<'_>, why: &Failure) -> Result<(), Failu
         Failure::Usage(_) => "no node could be reached with the certificates that you had".to_owned(),
         other => as_called(&other.to_string()),
     };
-    errln!("No leader answered: {}.", text::printable(&cause));
+    errln!("No leader answered: {}.", terminal::printable(&cause));
     errln!(
         "Nothing was checked with the cluster or signed. The card has the keys that you last accepted for node {id}, so your files were \
          updated. If that node has moved, a majority of the admins must repeat this command once there is a leader, also after a recovery."

@@ -9,25 +9,26 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use config::identity::{self, key_x, parse_key_x};
+use config::{Cluster, check_address};
 use gridseal_client::Client;
+use proofs::table;
 use protocol::Call as _;
 use protocol::request::cluster;
 use protocol::response::node::cluster::Obeyed;
 use protocol::response::node::status::Status;
 use serde::Deserialize as _;
 use serde_json::json;
+use terminal::{errln, outln};
 
 use super::printed_commands::{as_called, shell_option};
 use super::support::member_files::{self, MemberFiles};
 use super::support::poll::Poll;
 use super::support::wait_notice::WaitNotice;
 use super::support::{admin, cards, client, dial_out, leader};
-use super::{Failure, table, text};
+use super::{Failure, text};
 use server::backend::ChangeRefusal;
-use server::base::config::{Cluster, check_address};
-use server::keys::identity::{self, key_x, parse_key_x};
 use server::runtime::admin_command::AdminTask;
-use server::{errln, outln};
 
 /// How long a change may take.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -4,6 +4,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use config::https::HttpsIdentity;
+use config::identity::host_certificate::{HostCertificate, generated_files, https_files};
+use config::identity::{
+    Identity, earlier_key_paths, load_generation_keys, node_dir, node_key_path, read_key,
+};
+use config::{Cluster, HttpsFiles, Member, PeerTlsMode, Tls, split_scheme};
 use ed25519_dalek::SigningKey;
 use gridseal_client::address::is_dial_out;
 use tokio::sync::watch;
@@ -13,12 +19,6 @@ use crate::cli::support::cluster_file::openness;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::{MemberFiles, all_addresses};
 use crate::cli::support::plain_text;
-use server::base::config::{Cluster, HttpsFiles, Member, PeerTlsMode, Tls, split_scheme};
-use server::keys::https::HttpsIdentity;
-use server::keys::identity::host_certificate::{HostCertificate, generated_files, https_files};
-use server::keys::identity::{
-    Identity, earlier_key_paths, load_generation_keys, node_dir, node_key_path, read_key,
-};
 use server::start::Encryption;
 
 /// How often the key files are read again.

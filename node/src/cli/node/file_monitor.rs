@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use config::{Cluster, Member};
 use ledger::NodeId;
 
 use crate::cli::support::{cluster_file, member_files};
 use server::backend::Backend as _;
-use server::base::config::{Cluster, Member};
 use server::gateway::Gateway;
 
 /// A file's inode, size and time of change; `None` if it is missing.

@@ -5,11 +5,11 @@ use std::path::Path;
 use ::causes::{Cause as _, Remedy, Report};
 use admin::founding::NewCluster;
 use clap::Args;
+use config::Cluster;
 use ledger::{Genesis, NodeId};
 use protocol::response::node::certificate::named;
 
 use crate::cli::{Failure, causes};
-use server::base::config::Cluster;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]

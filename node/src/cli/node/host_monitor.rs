@@ -5,16 +5,16 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::HttpsFiles;
+use config::https::HttpsIdentity;
 use tokio::signal::unix::Signal;
 use tokio::time::timeout;
 
 use super::file_monitor::{MemberMonitor, Watched};
 use super::log_queue::LogQueue;
 use super::resources;
-use server::base::config::HttpsFiles;
 use server::base::seams::{Clock as _, SystemClock};
 use server::gateway::Gateway;
-use server::keys::https::HttpsIdentity;
 
 const EVERY: Duration = Duration::from_secs(1);
 
@@ -59,7 +59,7 @@ impl HostMonitor {
         match self
             .https
             .as_ref()
-            .map(|(https, files)| https.reload(files, self.api.as_deref()))
+            .map(|(https, files)| https.reload(files, self.api.as_deref(), SystemClock.now()))
         {
             Some(Ok(())) => tracing::info!("reloaded the HTTPS certificate"),
             Some(Err(why)) => tracing::error!(

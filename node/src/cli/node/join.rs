@@ -10,6 +10,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use config::identity::card::{SignedCard, cluster_file_head};
+use config::identity::{self, key_x};
 use futures::future::join_all;
 use gridseal_client::Client;
 use gridseal_client::address::is_dial_out;
@@ -17,14 +19,12 @@ use ledger::{Genesis, NodeId, PublicKey};
 use protocol::request::cluster;
 use protocol::response::node::status::{Status, TimingSettings};
 use serde_json::json;
+use terminal::errln;
 
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::{self, MemberFiles};
 use crate::cli::support::{cards, client, cluster_file, fixed_settings, leader};
-use crate::cli::{ClusterPaths, Failure, text};
-use server::errln;
-use server::keys::identity::card::{SignedCard, cluster_file_head};
-use server::keys::identity::{self, key_x};
+use crate::cli::{ClusterPaths, Failure};
 
 /// How long a call is retried.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -230,7 +230,7 @@ async fn fetch_genesis(cards: &[&SignedCard], fingerprint: [u8; 32]) -> Result<G
     } else {
         Failure::Unavailable(format!(
             "no node sent its genesis: {}",
-            text::printable(&errors.join("; "))
+            terminal::printable(&errors.join("; "))
         ))
     })
 }
@@ -292,8 +292,8 @@ fn identify<'a>(
             return Err(refuse(&format!(
                 "node {} is registered at {}, and not at the card's {}; use its current card",
                 member.node,
-                text::printable(peer),
-                text::printable(&card.peer)
+                terminal::printable(peer),
+                terminal::printable(&card.peer)
             )));
         }
         if members

@@ -4,12 +4,12 @@ use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
+use config::Member;
 use ledger::NodeId;
 use raft::{BoxFuture, BoxStream, Listener, Network, TcpNetwork};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
 
 use crate::cli::support::member_files::{MemberFiles, all_addresses, has_dns_name};
-use server::base::config::Member;
 
 /// How many connections may wait to be accepted. The kernel may lower it.
 const BACKLOG: u32 = 4096;

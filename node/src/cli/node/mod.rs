@@ -18,6 +18,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use config::identity::{
+    Identity, gateway_key_path, has_permit, host_certificate, load_lineage, load_time_zone, node_dir,
+    node_key_path,
+};
+use config::{Cluster, HttpsFiles, Member};
 use raft::{BoxFuture, FileDisk};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::io::AsyncReadExt as _;
@@ -35,13 +40,10 @@ use super::printed_commands::quoted;
 use super::support::cluster_file::openness;
 use super::support::{cards, cluster_file, ownership};
 use super::{ClusterPaths, Failure};
-use server::base::config::{Cluster, HttpsFiles, Member};
 use server::base::seams::{Seams, SystemClock, SystemEntropy};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::cluster::restored;
 use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
-use server::keys::identity::{Identity, gateway_key_path, load_lineage, load_time_zone, node_dir};
-use server::keys::identity::{has_permit, host_certificate, node_key_path};
 use server::start::{Home, NodeConfig, NodeOptions, StartError};
 
 /// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must
@@ -154,7 +156,7 @@ impl Node {
         let settings = self.load_settings().await?;
         ownership::warn_if_root(&self.directory());
         if cfg!(debug_assertions) {
-            tracing::info!("{}", server::base::output::UNOPTIMISED);
+            tracing::info!("{}", terminal::output::UNOPTIMISED);
         }
         raise_descriptors();
         let (seams, parent) = self.connect_to_host(&settings)?;

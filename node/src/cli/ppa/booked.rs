@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use gridseal_client::{ApiRequest, Client};
 use ledger::base::units::EPOCHS;
 use proofs::bill::MOST_EPOCHS;
 use protocol::Call as _;
@@ -9,7 +10,6 @@ use protocol::request::balancing::{Course, Epochs};
 use protocol::response::books::epoch::Exchanged;
 
 use crate::cli::Failure;
-use server::client::{ApiRequest, Client};
 
 /// Whose statements count.
 #[derive(Clone, Copy)]

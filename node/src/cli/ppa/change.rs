@@ -3,6 +3,7 @@
 use std::slice;
 
 use clap::{ArgGroup, Args};
+use gridseal_client::ApiResponse;
 use protocol::Call as _;
 use protocol::request::contract::Replace;
 use protocol::response::books::contract::WrittenContract;
@@ -18,7 +19,6 @@ use super::{resealing, rivals};
 use crate::cli::printed_commands::{command_line, quoted};
 use crate::cli::{Failure, text};
 use formatting::quantity;
-use server::client::ApiResponse;
 
 /// The length of an id, in characters.
 const LONGEST_ID: usize = 128;

@@ -1,6 +1,7 @@
 //! Keeps a key from leaving a request open that its new one contradicts, since others could approve either
 //! for 30 days.
 
+use config::identity::key_x;
 use protocol::Call as _;
 use protocol::request::access::{Pending, Withdraw};
 use protocol::response::books::ppa::Ppa;
@@ -9,7 +10,6 @@ use super::session::{Session, withdrawal};
 use super::waiting::{self, Request, Waiting};
 use super::wording::say;
 use crate::cli::Failure;
-use server::keys::identity::key_x;
 
 /// What a command's request would do to the ledger.
 pub(super) enum Effect {

@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use gridseal_client::Client;
 use ledger::Role;
 use ledger::model::contract::Change;
+use proofs::table;
 use protocol::request::{access, asset};
 use protocol::response::books::ppa::{Ppa, Version};
+use terminal::outln;
 
 use super::calendar::Calendar;
 use super::generated::{Origin, UNLIMITED};
@@ -21,9 +24,7 @@ use crate::cli::support::client::{Connection, print};
 use crate::cli::support::epoch_clock::EpochClock;
 use crate::cli::support::ppas;
 use crate::cli::zone::ZoneOption;
-use crate::cli::{Failure, refusals, table, text};
-use server::client::Client;
-use server::outln;
+use crate::cli::{Failure, refusals, text};
 
 /// Each column's heading, and whether it is aligned to the right.
 const COLUMNS: [(&str, bool); 11] = [
@@ -297,7 +298,7 @@ fn rows(ppa: &Ppa, calendar: &Calendar) -> Vec<Vec<String>> {
         rows.push(
             cells
                 .iter()
-                .map(|cell| text::printable(cell).into_owned())
+                .map(|cell| terminal::printable(cell).into_owned())
                 .collect(),
         );
         end = end.min(start);

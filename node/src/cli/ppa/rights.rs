@@ -1,13 +1,13 @@
 //! Reads for which assets the client's key may act.
 
+use config::identity::key_x;
+use gridseal_client::Client;
 use ledger::{AssetId, Role, Scope};
 use protocol::input::{Json, parse};
 use protocol::request::access;
 use protocol::response::node::access::{ListedGrant, Rights};
 
 use crate::cli::Failure;
-use server::client::Client;
-use server::keys::identity::key_x;
 
 #[derive(Default)]
 pub(in crate::cli) struct KeyRights {

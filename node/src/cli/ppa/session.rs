@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
+use gridseal_client::{ApiRequest, ApiResponse, Client, missing_in_words};
 use ledger::{Digest, Role};
 use proofs::bill::is_of_community;
 use protocol::Call;
@@ -21,7 +22,6 @@ use crate::cli::support::client::{Connection, random_key};
 use crate::cli::support::epoch_clock::EpochClock;
 use crate::cli::zone::ZoneOption;
 use crate::cli::{Failure, refusals, text};
-use server::client::{ApiRequest, ApiResponse, Client, missing_in_words};
 
 pub(super) const TIMEOUT: Duration = Duration::from_secs(20);
 

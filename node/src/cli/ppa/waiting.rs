@@ -1,5 +1,6 @@
 //! Reads the requests about PPAs that wait for signatures, and describes them.
 
+use gridseal_client::{Client, missing_in_words};
 use ledger::model::contract::{Change, Delivery, Direction, Terms};
 use ledger::{Action, ContractId, Digest, Epoch};
 use protocol::request::access::Pending;
@@ -12,7 +13,6 @@ use super::wording::{cents, kwh, names};
 use crate::cli::Failure;
 use crate::cli::printed_commands::quoted;
 use crate::cli::signing::decode_action;
-use server::client::{Client, missing_in_words};
 
 /// A write about PPAs. A repeated command makes an equal request.
 #[derive(Debug, PartialEq, Eq)]

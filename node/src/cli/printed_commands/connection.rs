@@ -4,9 +4,9 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 use clap::{Arg, ArgMatches};
+use config::Exposure;
 
 use super::{CLI, shell_option};
-use server::base::config::Exposure;
 
 /// An option that printed commands inherit. The value's name tells `--key FILE` from the public `--key X` of
 /// `member`.

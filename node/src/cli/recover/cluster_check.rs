@@ -6,6 +6,7 @@
 
 use std::path::{Path, PathBuf};
 
+use config::{Cluster, Tls, identity};
 use ledger::log::voters::Members;
 use ledger::{Genesis, NodeId};
 
@@ -13,8 +14,6 @@ use crate::cli::printed_commands::quoted;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::{cluster_file, disk_source, fixed_settings};
 use crate::cli::{ClusterPaths, Failure};
-use server::base::config::{Cluster, Tls};
-use server::keys::identity;
 
 const NO_FILE: &str = "The backup has no cluster file, so the built-in one is used. If the nodes had other addresses than those \
     below, name their file with --cluster.";

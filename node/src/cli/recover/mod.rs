@@ -23,20 +23,20 @@ use admin::recovery::revived::RevivedKeys;
 use admin::recovery::swap::{self, Swap};
 use admin::recovery::{Options, plan};
 use clap::Args;
+use config::Cluster;
+use config::identity::{self, os_entropy};
 use ed25519_dalek::SigningKey;
 use ledger::log::generation::{Lineage, Member, Recovery};
 use ledger::{Digest, Genesis, NodeId, PublicKey};
 use raft::FileDisk;
+use terminal::{errln, outln};
 
 use self::survey::Survey;
 use super::printed_commands::as_called;
 use super::support::local_nodes::{self, at};
 use super::support::{cluster_file, disk_source as source, member_files};
 use super::{ClusterPaths, Failure, causes, text};
-use server::base::config::Cluster;
 use server::cluster::recovery::Source;
-use server::keys::identity::{self, os_entropy};
-use server::{errln, outln};
 
 /// Start a new generation of the cluster from a backup, or from a surviving node after a majority was lost.
 ///

@@ -7,6 +7,8 @@ use std::time::Duration;
 use admin::recovery::kept::Kept;
 use admin::recovery::losses::Comparison;
 use causes::Report;
+use config::{Cluster, identity};
+use gridseal_client::Client;
 use jiff::tz::TimeZone;
 use ledger::{Envelope, Genesis, Ledger, NodeId, PublicKey};
 use protocol::response::node::status::Status;
@@ -16,9 +18,6 @@ use super::Recover;
 use super::wording::Wording;
 use crate::cli::support::{dial_out, disk_source, local_nodes};
 use crate::cli::{Failure, log};
-use server::base::config::Cluster;
-use server::client::Client;
-use server::keys::identity;
 
 /// How long a call is retried.
 const TIMEOUT: Duration = Duration::from_secs(2);

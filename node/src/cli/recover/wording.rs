@@ -6,14 +6,14 @@ use admin::dial_out::Unelectable;
 use admin::recovery::losses::{Holder, Losses, LostActions};
 use admin::recovery::revived::RevivedKeys;
 use causes::{Command, Remedy, Report};
+use config::Cluster;
+use config::identity::{self, key_x};
 use formatting::{abridged_list, counted, list};
 use ledger::NodeId;
 use serde_json::json;
 
 use super::Recover;
 use crate::cli::support::cluster_file;
-use server::base::config::Cluster;
-use server::keys::identity::{self, key_x};
 
 /// The maximum number of revived rights that a message names. Its remedy has them all.
 const MAX_NAMED: usize = 10;

@@ -3,6 +3,7 @@
 
 use ::causes::{Accepted, Cause as _};
 use clap::Args;
+use gridseal_client::Client;
 use ledger::{Action, Digest, Role};
 use protocol::request;
 use protocol::response::books::write::{Pending, Written};
@@ -15,7 +16,6 @@ use crate::cli::printed_commands::as_called;
 use crate::cli::support::admin::BACKUP_WARNING;
 use crate::cli::{Failure, causes, refusals, text};
 use server::api::{details, summary, summary_epochs};
-use server::client::Client;
 
 /// The maximum number of values that are listed without `--values`.
 const FEW_VALUES: usize = 20;

@@ -5,15 +5,15 @@
 
 use std::collections::BTreeSet;
 
+use gridseal_client::Client;
 use proofs::epoch_text;
 use protocol::request;
 use protocol::response::books::contract::Offer;
 use protocol::response::node::pending::{PendingValues, WaitingAction};
+use terminal::thousands;
 
 use crate::cli::Failure;
-use crate::cli::table::thousands;
 use server::api::quoted_id;
-use server::client::Client;
 
 /// Turns a cluster's epochs into dates.
 #[derive(Clone, Copy)]

@@ -9,11 +9,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use gridseal_client::Client;
+use terminal::outln;
 
 use super::support::client::{self, Credentials};
-use super::{Failure, refusals, text};
-use server::client::Client;
-use server::outln;
+use super::{Failure, refusals};
 
 pub(super) use approve::Approve;
 pub(super) use pending::Pending;
@@ -48,7 +48,7 @@ impl Connection {
 
 /// Prints a line with its control characters escaped, because it contains other parties' text.
 fn say(line: &str) {
-    outln!("{}", text::printable(line));
+    outln!("{}", terminal::printable(line));
 }
 
 /// Prints a sentence, and indented below it the dates of its epochs and its notes.

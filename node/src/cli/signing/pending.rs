@@ -1,6 +1,8 @@
 //! `gridseal pending`: what waits for a key's signature.
 
 use clap::Args;
+use config::identity::key_x;
+use gridseal_client::{ApiRequest, missing_in_words};
 use protocol::request;
 use protocol::response::books::contract::Contract;
 use protocol::response::node::pending::{Waiting, WaitingAction, WaitingSeal};
@@ -13,8 +15,6 @@ use crate::cli::printed_commands::{command_line, quoted};
 use crate::cli::support::client;
 use crate::cli::{Failure, text};
 use server::api::{quoted_id, summary, summary_epochs};
-use server::client::{ApiRequest, missing_in_words};
-use server::keys::identity::key_x;
 
 /// The maximum number of items of each kind that are listed.
 const LISTED: usize = 1000;

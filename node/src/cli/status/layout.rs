@@ -4,10 +4,9 @@ use admin::status::causes::Causes;
 use admin::status::links;
 use admin::status::problems::span;
 use formatting::{counted, decimal};
+use proofs::table;
 use protocol::response::node::status::{Actors, Status};
 use server::base::seams::{Clock as _, SystemClock};
-
-use crate::cli::table;
 
 const WIDTH: usize = 100;
 

@@ -10,6 +10,7 @@ use admin::status::causes::Causes;
 use admin::status::problems::{self, Problem};
 use admin::status::{clocks, leadership, links, quarantine, stalemate, tls_rollout, unknown_keys};
 use clap::Args;
+use config::split_scheme;
 use gridseal_client::address::is_dial_out;
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use protocol::request::cluster;
@@ -18,6 +19,7 @@ use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status as NodeStatus;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
+use terminal::outln;
 use tokio::time::timeout;
 
 use super::printed_commands::as_called;
@@ -25,8 +27,6 @@ use super::support::poll::Poll;
 use super::support::wait_notice::WaitNotice;
 use super::support::{certificate, client, cluster_file, dial_out, leader};
 use super::{Failure, rules, text};
-use server::base::config::split_scheme;
-use server::outln;
 
 /// How long a node that is behind may apply nothing before it counts as stuck.
 const STUCK: Duration = Duration::from_secs(5);
@@ -119,7 +119,7 @@ impl Status {
             && !findings.has_alarm()
             && poll.again().await
         {
-            notice.on(&text::printable(&failure.to_string()));
+            notice.on(&terminal::printable(&failure.to_string()));
             findings = self.check().await?;
         }
         // These come after the wait, which serves to restart one node after the other.
@@ -608,7 +608,7 @@ impl Report {
         let why = self.status.as_ref().err().filter(|_| self.body.is_some())?;
         Some(format!(
             "A node's status is unknown ({}): check the address, and use a build that is at least as new as the node's.",
-            text::printable(why)
+            terminal::printable(why)
         ))
     }
 
@@ -620,7 +620,7 @@ impl Report {
             .as_ref()
             .err()
             .filter(|_| split_scheme(&self.address).0)?;
-        Some(format!("No status from {}.", text::printable(why)))
+        Some(format!("No status from {}.", terminal::printable(why)))
     }
 
     /// The node's id and the reasons why it isn't ready. If an unknown key or another known cause explains

@@ -6,15 +6,16 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use proofs::table;
 use study::indicators::sum;
 use study::{Assessment, Study};
+use terminal::outln;
+use terminal::progress::Progress;
 use tokio::time::Instant;
 
 use super::printed_commands::{as_called, quoted};
-use super::progress::Progress;
 use super::support::plain_text;
-use super::{Failure, causes, table, text};
-use server::outln;
+use super::{Failure, causes, text};
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
 ///
@@ -128,15 +129,15 @@ fn compare(file: &Path, out: &Path, supplied: &study::Supplied) -> Result<Study,
     outln!("{}", compared(&study, &assessment));
     outln!(
         "\n{} has the tables. Report: {}",
-        text::printable(&out.to_string_lossy()),
-        text::printable(&out.join("report.html").to_string_lossy())
+        terminal::printable(&out.to_string_lossy()),
+        terminal::printable(&out.join("report.html").to_string_lossy())
     );
     Ok(study)
 }
 
 /// Renders a table with one row for each variant.
 fn compared(study: &Study, assessment: &Assessment) -> String {
-    let currency = text::printable(&study.variants[0].0.community.currency);
+    let currency = terminal::printable(&study.variants[0].0.community.currency);
     let decimals = community::currency::decimals(&currency) as usize;
     let money = |millionths: i64| format!("{:.decimals$}", millionths as f64 / 1e6);
     let percent =
@@ -149,11 +150,11 @@ fn compared(study: &Study, assessment: &Assessment) -> String {
         let all = sum(&outcome.accounts);
         let figures = assessment.total(place);
         let mut row = vec![
-            text::printable(&variant.name).into_owned(),
+            terminal::printable(&variant.name).into_owned(),
             money(all.bill),
             money(figures.saving),
-            table::whole_kwh(all.bought),
-            table::whole_kwh(all.from_grid),
+            terminal::whole_kwh(all.bought),
+            terminal::whole_kwh(all.from_grid),
             percent(figures.self_sufficiency()),
             percent(figures.self_consumption()),
             money(figures.saving_by_trading),

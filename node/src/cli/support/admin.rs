@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use config::identity::{self, sign_envelope};
 use ed25519_dalek::{Signer as _, SigningKey};
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use ledger::base::canonical::Canonical as _;
@@ -16,7 +17,6 @@ use protocol::response::books::write::{Pending, Written};
 
 use super::{client, cluster_file, leader};
 use crate::cli::Failure;
-use server::keys::identity::{self, sign_envelope};
 use server::runtime::admin_command::{self, AdminCommand, AdminTask};
 
 /// How long a signed change stays valid.

@@ -7,16 +7,15 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 pub(in crate::cli) use ::admin::local_nodes::ids as local_ids;
+use config::identity::card::{Card, SignedCard};
+use config::identity::host_certificate::{HostCertificate, host_of};
+use config::{Member, identity};
 use ledger::{Genesis, NodeId};
+use terminal::errln;
 
 use super::local_nodes::at;
 use crate::cli::Failure;
-use server::base::config::Member;
 use server::base::seams::{Clock as _, SystemClock};
-use server::errln;
-use server::keys::identity;
-use server::keys::identity::card::{Card, SignedCard};
-use server::keys::identity::host_certificate::{HostCertificate, host_of};
 
 /// The maximum number of bytes read from a card's file. Valid cards are much shorter.
 const MAX_BYTES: u64 = 16 << 10;

@@ -7,18 +7,17 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use config::{identity, split_scheme};
 use futures::stream::{FuturesUnordered, StreamExt as _};
+use gridseal_client::{Client, connect, new_nonce, simulated_nodes};
 use serde::Serialize;
+use terminal::output;
 use tokio::time::timeout;
 
 use super::local_nodes::is_loopback;
 use super::wait_notice::with_notices;
 use super::{cluster_file, dial_out, plain_text};
 use crate::cli::{Failure, refusals};
-use server::base::config::split_scheme;
-use server::base::output;
-use server::client::{Client, connect, new_nonce, simulated_nodes};
-use server::keys::identity;
 
 /// How long a node may take to accept or refuse a connection.
 const CONNECT: Duration = Duration::from_secs(1);

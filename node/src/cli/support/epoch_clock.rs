@@ -1,11 +1,11 @@
 //! Tells which epoch it is, for `last` and for warnings.
 
+use gridseal_client::{ApiRequest, Client, simulated_nodes};
 use protocol::request::cluster;
 use protocol::response::node::cluster::Genesis;
 
 use crate::cli::Failure;
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{ApiRequest, Client, simulated_nodes};
 
 /// The word for the newest epoch that has ended.
 pub(in crate::cli) const LAST: &str = "last";

@@ -3,16 +3,16 @@
 
 use std::path::Path;
 
+use config::Cluster;
+use config::identity::{self, IdentityError, os_entropy};
 use formatting::counted;
 use ledger::Genesis;
 use meters::EPOCH_SECONDS;
+use terminal::errln;
 
 use super::local_nodes;
 use crate::cli::founding_zone;
-use server::base::config::Cluster;
 use server::base::seams::{Clock as _, SystemClock};
-use server::errln;
-use server::keys::identity::{self, IdentityError, os_entropy};
 
 /// Loads the genesis in `data`. If there is none, founds a cluster, and says on standard error what can't be
 /// changed later. `time_zone` is that of a new cluster.

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use ::admin::dial_out;
 pub(in crate::cli) use ::admin::local_nodes::{disks, is_loopback};
+use config::Cluster;
+use gridseal_client::{Client, Error};
 use ledger::{Genesis, NodeId};
 use protocol::request;
 use protocol::response::node::status::Status;
 
 use crate::cli::{Failure, text};
-use server::base::config::Cluster;
-use server::client::{Client, Error};
 
 /// The answers to `cluster.status` of those nodes of the cluster file that are running and belong to this
 /// genesis.

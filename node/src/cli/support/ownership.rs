@@ -12,10 +12,10 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use rustix::fs::{Mode, OFlags, open, openat};
+use terminal::errln;
 
 use crate::cli::Failure;
 use crate::cli::printed_commands::quoted;
-use server::errln;
 
 /// The depth of the deepest files, as in `node-1/disk/before-…/log/FILE`.
 const DEPTH: usize = 5;

@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use clap::{ArgGroup, Args};
+use gridseal_client::Client;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
+use proofs::bill::Period;
 use protocol::request::balancing::Bill;
 
 use super::client::Connection;
@@ -13,8 +15,6 @@ use super::epoch_clock::{EpochClock, LAST};
 use super::sealing::EpochList;
 use crate::cli::zone::{self, ZoneOption};
 use crate::cli::{Failure, text};
-use server::bill::Period;
-use server::client::Client;
 
 /// The start of the year 2000 in Unix milliseconds. A year or a month that is read as an epoch lies before
 /// it.

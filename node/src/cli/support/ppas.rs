@@ -1,10 +1,10 @@
 //! Reads PPAs with their history.
 
+use gridseal_client::Client;
 use protocol::request::contract::History;
 use protocol::response::books::ppa::Ppa;
 
 use crate::cli::Failure;
-use server::client::Client;
 
 const PAGE: usize = 1000;
 

@@ -1,13 +1,13 @@
 //! Decides whether the client's key may seal whole epochs, before a command tries or advises that.
 
+use config::identity::key_x;
+use gridseal_client::Client;
 use proofs::bill::MOST_EPOCHS;
 use proofs::epoch_text;
 use protocol::request::{access, cluster};
 use protocol::response::node::access::ListedGrant;
 
 use crate::cli::{Failure, text};
-use server::client::Client;
-use server::keys::identity::key_x;
 
 /// Whom a key that may not seal has to ask.
 pub(in crate::cli) const SEALING_PARTY: &str = "a party with the role `operator` on `*`";

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use gridseal_client::{ApiRequest, Client};
 use proofs::epoch_text;
 use protocol::Call as _;
 use protocol::request::balancing::{DueForCaps, Epochs, SealEpoch, SealEpochs};
@@ -13,7 +14,6 @@ use super::client::random_key;
 use super::epoch_clock::EpochClock;
 use super::held;
 use crate::cli::Failure;
-use server::client::{ApiRequest, Client};
 
 /// The most that `balancing.epochs` returns.
 const PAGE: usize = 1_000;

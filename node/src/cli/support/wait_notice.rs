@@ -2,14 +2,12 @@
 
 use std::time::Duration;
 
+use gridseal_client::Client;
 use parking_lot::Mutex;
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
+use terminal::errln;
 use tokio::time::{Instant, sleep};
-
-use crate::cli::text;
-use server::client::Client;
-use server::errln;
 
 /// The delay before the first notice.
 const FIRST: Duration = Duration::from_secs(5);
@@ -48,7 +46,7 @@ impl WaitNotice {
 /// Makes a client say what its slow calls are waiting for.
 pub(in crate::cli) fn with_notices(client: Client) -> Client {
     let notice = WaitNotice::new();
-    client.with_progress(move |what| notice.on(&text::printable(what)))
+    client.with_progress(move |what| notice.on(&terminal::printable(what)))
 }
 
 /// Awaits `work`, and says once if it lacks a leader. A node holds a request while it waits for one, so the

@@ -13,9 +13,11 @@ use std::time::Duration;
 
 use admin::founding::NewCluster;
 use clap::Args;
+use config::{Cluster, api_url, identity};
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
 use gridseal_client::Client;
+use terminal::{errln, outln, output};
 use tokio::signal::unix::{SignalKind, signal};
 
 use self::console::Console;
@@ -34,10 +36,6 @@ use super::support::poll::Poll;
 use super::support::wait_notice::WaitNotice;
 use super::support::{cluster_file, local_nodes, plain_text};
 use super::{ClusterPaths, Failure, demo, help, rules};
-use server::base::config::{Cluster, api_url};
-use server::base::output;
-use server::keys::identity;
-use server::{errln, outln};
 
 /// How long to wait for exiting nodes to release their ports. A leader may spend five seconds on its
 /// handover.

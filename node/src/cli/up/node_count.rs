@@ -2,14 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
+use config::{Cluster, SHIPPED, Tls, identity};
+use terminal::errln;
 use toml::{Table, Value};
 
 use crate::cli::Failure;
 use crate::cli::support::cluster_file;
 use crate::cli::support::local_nodes::{at, is_loopback};
-use server::base::config::{Cluster, SHIPPED, Tls};
-use server::errln;
-use server::keys::identity;
 
 const HEADER: &str =
     "# Written by `gridseal up --nodes`. `gridseal up --print-cluster` explains the options.\n";

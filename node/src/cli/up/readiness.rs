@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use gridseal_client::{ApiRequest, Client};
+use terminal::errln;
 use tokio::time::Instant;
 
 use super::PAUSE;
@@ -10,7 +11,6 @@ use crate::cli::Failure;
 use crate::cli::support::leader;
 use crate::cli::support::poll::Poll;
 use crate::cli::support::wait_notice::WaitNotice;
-use server::errln;
 
 /// How long the nodes may take to be ready.
 const READY: Duration = Duration::from_secs(60);

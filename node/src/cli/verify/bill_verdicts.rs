@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 use books::verify::ComparedInvoice;
 use books::verify::bill::Verdict;
 use books::verify::community::{Invoices, Proved, Run};
-use server::bill::{Bill, Format, Proof, invoice};
+use proofs::bill::{Bill, Format, Proof, invoice};
 
 use super::wording;
-use crate::cli::text;
 
 /// The bill, and what was proved. `has_earlier` says whether the user has named the earlier bill.
 pub(super) fn bill(verdict: &Verdict, has_earlier: bool) -> String {
@@ -34,7 +33,7 @@ pub(super) fn bill(verdict: &Verdict, has_earlier: bool) -> String {
     if proof.causes().is_empty()
         && let Some(gaps) = proof.meter_gaps()
     {
-        words += &format!("\nNote: {}.", text::printable(&gaps));
+        words += &format!("\nNote: {}.", terminal::printable(&gaps));
     }
 
     for compared in &verdict.invoices {
@@ -95,7 +94,7 @@ fn sellers_invoice(compared: &ComparedInvoice) -> String {
     );
 
     // The page's own texts must not be able to add a line.
-    Vec::from_iter(lines.iter().map(|line| text::printable(line))).join("\n")
+    Vec::from_iter(lines.iter().map(|line| terminal::printable(line))).join("\n")
 }
 
 pub(super) fn community(run: &Run) -> String {
@@ -129,13 +128,13 @@ pub(super) fn community(run: &Run) -> String {
     }
     let letterheads = all.iter().filter_map(|proved| proved.letterhead.as_ref());
     for sentence in BTreeSet::from_iter(letterheads.filter_map(invoice::Letterhead::acceptance)) {
-        words += &format!("{}\n", text::printable(&sentence));
+        words += &format!("{}\n", terminal::printable(&sentence));
     }
 
     for account in accounts(verified) {
         words += &format!(
             "NOT PROVED, so check before paying, {}\n",
-            text::printable(&account)
+            terminal::printable(&account)
         );
     }
     words

@@ -17,15 +17,16 @@ use books::InputLimit;
 use books::files::FileError;
 use books::verify::{Error, Recoveries, TrustedKeys, bill, clearing, community, seals};
 use clap::Args;
+use config::identity;
 use ledger::query::certificate::Proof;
+use proofs::bill::ppa_invoice::is_page;
+use proofs::jwks;
 use serde_json::json;
+use terminal::outln;
 
 use super::support::client;
 use super::support::input_limit::LimitOption;
 use super::{Failure, causes, text};
-use server::bill::ppa_invoice::is_page;
-use server::keys::{identity, jwks};
-use server::outln;
 
 /// Verify offline a bill, invoices, the proofs from `gridseal call balancing.proof assetId=… epoch=…`, or a
 /// study's folder of results.
@@ -287,7 +288,8 @@ impl Verify {
     /// Prints a verdict, and returns its failure, if any. `flags` are added to its JSON.
     fn print(&self, verdict: Result<String, Failure>, flags: &[(&str, bool)]) -> Result<(), Failure> {
         let verdict = verdict.map_err(text::printable_failure);
-        let verdict = verdict.map(|words| Vec::from_iter(words.split('\n').map(text::printable)).join("\n"));
+        let verdict =
+            verdict.map(|words| Vec::from_iter(words.split('\n').map(terminal::printable)).join("\n"));
 
         if self.json {
             let mut report = json!({"valid": verdict.is_ok()});

@@ -8,9 +8,9 @@ use books::verify::{TrustedKeys, seals};
 use ledger::model::seal::Seal;
 use ledger::query::consistency::History;
 use study::{InputsFound, Results, SealFigures, Seals};
+use terminal::thousands;
 
 use crate::cli::Failure;
-use crate::cli::table::thousands;
 
 /// The file in a folder of results that has the proofs, one a line.
 pub(in crate::cli) const CERTIFICATES: &str = "certificates.ndjson";

@@ -4,7 +4,7 @@ use books::verify::Error;
 use books::verify::bill::Cause;
 use causes::{Remedy, Report};
 use formatting::short_decimal;
-use server::bill::ppa_invoice::{OtherCorrection, when};
+use proofs::bill::ppa_invoice::{OtherCorrection, when};
 
 use crate::cli::Failure;
 

@@ -1,14 +1,12 @@
-//! Formats tables and their numbers for a terminal.
-
-pub(in crate::cli) use proofs::table::render;
+//! Formats numbers for a terminal.
 
 /// Formats an integer with a space every three digits: 1 234 567.
-pub(in crate::cli) fn thousands(number: i128) -> String {
+pub fn thousands(number: i128) -> String {
     formatting::grouped(number, ' ')
 }
 
 /// Formats watt-hours as whole kilowatt-hours, without the unit.
-pub(in crate::cli) fn whole_kwh(watt_hours: i64) -> String {
+pub fn whole_kwh(watt_hours: i64) -> String {
     thousands((i128::from(watt_hours) + 500) / 1_000)
 }
 

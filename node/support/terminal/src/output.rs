@@ -35,7 +35,7 @@ pub fn divert(sink: Option<Sink>) {
 #[macro_export]
 macro_rules! outln {
     ($($args:tt)*) => {
-        $crate::base::output::print_line(::std::format_args!($($args)*))
+        $crate::output::print_line(::std::format_args!($($args)*))
     };
 }
 
@@ -43,7 +43,7 @@ macro_rules! outln {
 #[macro_export]
 macro_rules! errln {
     ($($args:tt)*) => {
-        $crate::base::output::eprint_line(::std::format_args!($($args)*))
+        $crate::output::eprint_line(::std::format_args!($($args)*))
     };
 }
 

@@ -5,12 +5,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-use super::table::thousands;
-use server::errln;
+use crate::{errln, thousands};
 
 /// Progress towards a known total. Shared by the tasks that make it.
 #[derive(Debug)]
-pub(in crate::cli) struct Progress {
+pub struct Progress {
     what: &'static str,
     total: u64,
     done: AtomicU64,
@@ -19,7 +18,7 @@ pub(in crate::cli) struct Progress {
 
 impl Progress {
     /// Starts the display. `what` is a plural noun, such as "settlements".
-    pub(in crate::cli) fn new(what: &'static str, total: u64) -> Self {
+    pub fn new(what: &'static str, total: u64) -> Self {
         let bar = std::io::stderr().is_terminal().then(|| {
             let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr_with_hz(10));
             let template =
@@ -39,7 +38,7 @@ impl Progress {
     }
 
     /// Counts `more` as done.
-    pub(in crate::cli) fn add(&self, more: u64) {
+    pub fn add(&self, more: u64) {
         let before = self.done.fetch_add(more, Ordering::Relaxed);
         match &self.bar {
             Some(bar) => bar.inc(more),
@@ -58,7 +57,7 @@ impl Progress {
     }
 
     /// Removes the bar.
-    pub(in crate::cli) fn finish(&self) {
+    pub fn finish(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
         }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use config::{Cluster, Member, split_scheme};
 use futures::future::join_all;
 use gridseal_client::address::{DIAL_OUT_API_DOMAIN, DIAL_OUT_PEER_DOMAIN, is_dial_out};
 use gridseal_client::{ApiRequest, Client};
@@ -16,7 +17,6 @@ use serde_json::Value;
 use tokio::time::timeout;
 
 use crate::Failure;
-use server::base::config::{Cluster, Member, split_scheme};
 
 /// How many characters of a party's name go into its host names. A DNS label has at most 63.
 const MAX_NAME_CHARS: usize = 40;
@@ -172,9 +172,9 @@ pub async fn ask(
 mod tests {
     use std::collections::BTreeSet;
 
+    use config::check_address;
+    use config::identity::host_certificate::HostCertificate;
     use ledger::Timestamp;
-    use server::base::config::check_address;
-    use server::keys::identity::host_certificate::HostCertificate;
 
     use super::*;
 

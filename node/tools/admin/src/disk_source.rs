@@ -3,15 +3,15 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use config::identity;
 use ledger::{ClusterId, Genesis, NodeId};
 use raft::FileDisk;
 use raft::offline::{Image, Owner};
 use serde::{Deserialize, Serialize};
+use terminal::errln;
 
 use crate::Failure;
 use crate::local_nodes::{self, at};
-use server::errln;
-use server::keys::identity;
 
 /// The prefix of the subdirectory in which a recovery keeps a disk's old files.
 pub(crate) const OLD_DATA: &str = "before-";

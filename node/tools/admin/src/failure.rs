@@ -1,7 +1,7 @@
 //! The error of this crate, whose kind decides a command's exit code.
 
-use server::base::config::ConfigError;
-use server::keys::identity::IdentityError;
+use config::ConfigError;
+use config::identity::IdentityError;
 
 /// What is wrong, in words for the operator.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use causes::Cause;
+use config::identity;
 use ledger::log::generation::Lineage;
 use ledger::{Genesis, NodeId};
 use raft::FileDisk;
@@ -14,7 +15,6 @@ use serde::Serialize;
 use crate::Failure;
 use crate::local_nodes::at;
 use server::cluster::recovery::{group_id, has_run};
-use server::keys::identity;
 
 /// Founders that have only their keys. An empty ledger would reuse the id of a cluster that may have
 /// certified seals.

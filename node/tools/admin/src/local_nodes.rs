@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use config::identity;
 pub use gridseal_client::address::is_loopback;
 use ledger::NodeId;
 
 use crate::Failure;
-use server::keys::identity;
 
 /// The existing directories `DATA/node-<id>/disk`.
 pub fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {

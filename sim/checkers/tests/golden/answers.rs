@@ -10,6 +10,7 @@ use checkers::clients::answers;
 use checkers::history::{History, Query, Shown};
 use checkers::oracle::book::Book;
 use checkers::oracle::comparison::Payload;
+use config::Cluster as Config;
 use ed25519_dalek::Signer as _;
 use futures::future::{BoxFuture, ready};
 use ledger::{Action, Envelope, Epoch, Ledger, Nonce, PublicKey, Signature};
@@ -17,7 +18,6 @@ use parking_lot::RwLock;
 use serde_json::{Map, Value, json};
 use server::archive::ArchiveStatus;
 use server::backend::{Backend, NodeStatus, Receipt, RequestError};
-use server::base::config::Cluster as Config;
 use server::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use tower::ServiceExt as _;
 

@@ -6,8 +6,8 @@ use checkers::oracle::digest::{TYP_BLOCK, base64url, protected};
 use checkers::signatures::tokens;
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::Signature;
+use proofs::jwt::{Claims, issue};
 use serde_json::{Value, json};
-use server::keys::jwt::{Claims, issue};
 
 use super::common::public;
 use super::log::{Fixture, key};

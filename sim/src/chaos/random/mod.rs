@@ -8,9 +8,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use config::{Cluster, Timing};
 use serde_json::json;
-use server::base::config::{Cluster, Timing};
-use server::{errln, outln};
+use terminal::{errln, outln};
 
 use super::fault_class::FaultClass;
 use super::options::{Options, invalid};

@@ -15,9 +15,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use server::base::config::Cluster;
-use server::errln;
-use server::keys::identity;
+use config::{Cluster, identity};
+use terminal::errln;
 
 use self::run::Run;
 use super::options::{Options, invalid};

@@ -12,10 +12,10 @@ use checkers::Checker;
 use checkers::Violation;
 use checkers::history::History;
 use checkers::history::services::Services;
+use config::Cluster;
 use futures::future::join_all;
 use ledger::Genesis;
 use parking_lot::Mutex;
-use server::base::config::Cluster;
 
 use super::links::Links;
 use super::processes::Processes;

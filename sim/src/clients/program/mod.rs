@@ -137,7 +137,7 @@ impl Programs {
 /// Shows a program's command, since a scenario may come from somebody else.
 pub(crate) fn announce(spec: &ProgramSpec) {
     let command = spec.command_line().replace(char::is_control, " ");
-    server::errln!("Running {command} in {}", spec.directory.display());
+    terminal::errln!("Running {command} in {}", spec.directory.display());
 }
 
 fn start(spec: &ProgramSpec, position: usize, cluster: &Cluster, world: &World) -> io::Result<Running> {

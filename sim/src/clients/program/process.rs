@@ -6,10 +6,10 @@ use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
+use config::identity;
 use ledger::Genesis;
 use rustix::fs::OFlags;
 use rustix::process::{Pid, Signal, kill_process_group};
-use server::keys::identity;
 
 use crate::clients::workload::genesis::key;
 use crate::scenario::program_spec::ProgramSpec;

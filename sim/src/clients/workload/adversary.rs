@@ -11,8 +11,8 @@ use checkers::history::History;
 use ed25519_dalek::SigningKey;
 use ledger::{Action, AssetId, Envelope, Epoch, GramsCo2, Label, Nonce, Settlement, Timestamp, Wh};
 use parking_lot::Mutex;
+use protocol::stream::StreamResponse;
 use serde_json::json;
-use server::base::stream_protocol::StreamResponse;
 use server::gateway::sign_envelope;
 
 use super::genesis::OTHER_CLUSTER;

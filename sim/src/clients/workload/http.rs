@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use checkers::history::Outcome;
+use gridseal_client::stream::StreamClient;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
 use hyper::client::conn::http1::{SendRequest, handshake};
@@ -20,7 +21,6 @@ use ledger::model::roster::{Row, Rows};
 use ledger::{Envelope, Epoch, RosterBatch};
 use raft::Network;
 use serde_json::{Value, json};
-use server::client::stream::StreamClient;
 use sha256::Sha256;
 
 use crate::clients::history_file;

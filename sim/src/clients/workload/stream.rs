@@ -5,11 +5,11 @@ use std::error::Error;
 use std::time::Duration;
 
 use checkers::history::{Repeat, Reported};
+use gridseal_client::stream::StreamClient;
 use ledger::crypto::digest::digest;
 use ledger::{Epoch, GramsCo2, Nonce, Settlement, Timestamp, Wh};
+use protocol::stream::StreamResponse;
 use serde_json::{Value, json};
-use server::base::stream_protocol::StreamResponse;
-use server::client::stream::StreamClient;
 
 use super::client::Client;
 use crate::clients::history_file;

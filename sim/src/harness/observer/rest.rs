@@ -6,9 +6,9 @@ use checkers::Checker;
 use checkers::consensus::agreement;
 use checkers::oracle::digest::Hash;
 use checkers::storage::{archive, retention};
+use config::Cluster;
 use ledger::Ledger;
 use ledger::state::archive::{ArchiveTask, ArchivedEpoch};
-use server::base::config::{self, Cluster};
 use server::gateway::{Backend as _, Gateway};
 
 use super::{CorrectableEpochs, Observer, membership_converged, view};

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use serde_json::json;
-use server::outln;
+use terminal::outln;
 
 use super::findings::{self, Detail};
 use crate::outcome::Report;

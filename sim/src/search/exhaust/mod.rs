@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use clap::Args;
 use parking_lot::Mutex;
-use server::outln;
+use terminal::outln;
 
 use self::scenario::Template;
 use self::single_cell::WriteCommand;

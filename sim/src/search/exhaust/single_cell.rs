@@ -2,7 +2,7 @@
 
 use std::io;
 
-use server::outln;
+use terminal::outln;
 
 use super::Arguments;
 use crate::scenario::RunSpec;

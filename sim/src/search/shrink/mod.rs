@@ -136,7 +136,7 @@ impl ShrinkArgs {
             }
             return Ok(None);
         };
-        server::errln!("shrinking to what is needed to {goal}");
+        terminal::errln!("shrinking to what is needed to {goal}");
         let at_ms = goal.failed_at(&case, &first).unwrap_or(case.duration_ms);
         let original = std::mem::replace(&mut case.expect, vec![goal.expectation()]);
         let mut fault_free = FaultFreeRuns::default();
@@ -146,7 +146,7 @@ impl ShrinkArgs {
 
         let mut smallest = goal.regression_test(&case, &original, &first);
         let save = |test: &RunSpec| output::replace(&out, &test.to_toml_for(&out));
-        server::errln!("each smaller case is saved to {}", out.display());
+        terminal::errln!("each smaller case is saved to {}", out.display());
 
         let mut error = None;
         let mut tried = 0;
@@ -183,7 +183,7 @@ impl ShrinkArgs {
 
         eprintln!("{tried} candidates in {:.0} s", began.elapsed().as_secs_f64());
         if stopped_early {
-            server::errln!(
+            terminal::errln!(
                 "stopped by --budget-s or --tries; shrink {} to continue",
                 out.display()
             );

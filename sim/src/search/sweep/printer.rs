@@ -7,7 +7,7 @@ use checkers::wording::counted;
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::json;
-use server::{errln, outln};
+use terminal::{errln, outln};
 
 use crate::search::child::Violation;
 

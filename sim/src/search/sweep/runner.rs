@@ -61,7 +61,7 @@ impl Runner<'_> {
         position: usize,
         total: usize,
     ) -> io::Result<Option<CaseOutcome>> {
-        server::errln!(
+        terminal::errln!(
             "run {} of {total}: {}",
             position + 1,
             formatting::shell_words(options)

@@ -2,10 +2,10 @@
 //!
 //! [`Cluster::parse`] refuses an invalid file and names the file, line, field and expected value. Unknown
 //! keys are errors, so a misspelt option never falls back to its default. Everything but the nodes has a
-//! default; `node/core/server/cluster.toml` lists all options and is built into the binary
+//! default; `node/core/config/cluster.toml` lists all options and is built into the binary
 //! ([`Cluster::shipped`]).
 //!
-//! Keys have their own files ([`crate::keys::identity`]). No option affects what the ledger computes, except
+//! Keys have their own files ([`crate::identity`]). No option affects what the ledger computes, except
 //! `epoch_ms` and `development`, which the genesis fixes.
 
 mod exposure;
@@ -25,7 +25,7 @@ use ledger::state::archive::{ArchivePolicy, EvictionPolicy, MemoryUsage};
 use serde::Deserialize;
 
 /// The text of the cluster file that ships with the product.
-pub const SHIPPED: &str = include_str!("../../../cluster.toml");
+pub const SHIPPED: &str = include_str!("../../cluster.toml");
 
 /// The built-in configuration's name in messages.
 const BUILT_IN: &str = "built-in cluster.toml";
@@ -208,7 +208,7 @@ impl Archiving {
 
     /// Whether archiving should stop yielding to other work: memory usage is a quarter of the way from the
     /// retention target to the maximum.
-    pub(crate) fn is_late(&self, held: MemoryUsage) -> bool {
+    pub fn is_late(&self, held: MemoryUsage) -> bool {
         let late = |keep: usize, max: usize| keep + max.saturating_sub(keep) / 4;
         held.exceeds(
             late(self.keep_seals, self.most_seals),
@@ -217,13 +217,13 @@ impl Archiving {
     }
 
     /// Whether epochs must be evicted before more data is added.
-    pub(crate) fn is_full(&self, held: MemoryUsage) -> bool {
+    pub fn is_full(&self, held: MemoryUsage) -> bool {
         held.exceeds(self.most_seals, self.most_statements)
     }
 
     /// Whether late values must be corrected before more epochs are loaded for them. The limit is at least
     /// the default retention target, which fits on any machine.
-    pub(crate) fn is_full_of_late(&self, held: MemoryUsage) -> bool {
+    pub fn is_full_of_late(&self, held: MemoryUsage) -> bool {
         let min = Self::default();
         held.exceeds(
             self.most_seals.max(min.keep_seals),

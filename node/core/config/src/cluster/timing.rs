@@ -47,7 +47,7 @@ impl TimingTable {
 
 #[cfg(test)]
 mod tests {
-    use crate::base::config::Cluster;
+    use crate::cluster::Cluster;
 
     #[test]
     fn the_network_chooses_the_defaults_and_stated_values_are_kept() {

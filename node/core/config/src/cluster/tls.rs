@@ -11,7 +11,8 @@ use serde::Deserialize;
 use super::{Cluster, Exposure};
 
 /// Whether connections between nodes use TLS.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, clap::ValueEnum)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+#[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
 #[serde(rename_all = "lowercase")]
 pub enum PeerTlsMode {
     /// Plain text only.

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::host_certificate::HostCertificate;
 use super::{key_x, parse_key_x, public};
-use crate::base::config::Archiving;
+use crate::cluster::Archiving;
 
 const FORMAT: &str = "gridseal-card-v1";
 /// The rules of a card that names none.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 pub use gridseal_client::address::host_of;
 use gridseal_client::certificate::Scope;
+use gridseal_client::https::certificates;
 use ledger::crypto::digest::digest;
 use ledger::{NodeId, Timestamp};
 use rcgen::{CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair};
@@ -12,9 +13,8 @@ use rustls::pki_types::{CertificateDer, ServerName};
 
 use super::key_file::replace;
 use super::{IdentityError, node_dir};
-use crate::base::config::{HttpsFiles, split_scheme};
-use crate::base::https::certificates;
-use crate::keys::{https, to_pem};
+use crate::cluster::{HttpsFiles, split_scheme};
+use crate::{https, to_pem};
 
 /// How long a certificate lasts. Apple's systems refuse more than 825 days.
 const LIFETIME_DAYS: u64 = 730;
@@ -149,7 +149,7 @@ impl NewCertificate {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::keys::https::HttpsIdentity;
+    use crate::https::HttpsIdentity;
 
     #[test]
     fn a_generated_certificate_is_served_for_its_host_for_two_years() {

@@ -42,10 +42,9 @@ use self::key_file::write_new;
 pub use self::key_file::{
     Fill, create_private_dir, earlier_key_paths, ensure_key, os_entropy, read_key, renew_key,
 };
-pub(crate) use self::permit::PERMIT;
-pub use self::permit::{ensure_node_key, has_permit, permit_path};
+pub use self::permit::{PERMIT, ensure_node_key, has_permit, permit_path};
 pub use self::time_zone::{load_time_zone, time_zone_path, write_time_zone};
-use crate::base::config::Cluster;
+use crate::cluster::Cluster;
 
 /// A node's id and keys, and its cluster's genesis.
 #[derive(Debug, Clone)]

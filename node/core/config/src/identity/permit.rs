@@ -15,7 +15,7 @@ use super::key_file::{Fill, ensure_key, read_key, replace};
 use super::{IdentityError, key_x, parse_key_x, public};
 
 /// The name of the file.
-pub(crate) const PERMIT: &str = "founding-permit";
+pub const PERMIT: &str = "founding-permit";
 
 /// The permit that belongs to the node's key in this file.
 #[must_use]

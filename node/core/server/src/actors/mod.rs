@@ -31,13 +31,13 @@ mod signer;
 
 use std::sync::Arc;
 
+use config::Sealing;
 use ed25519_dalek::SigningKey;
 use ledger::log::block::Header;
 use ledger::{ClusterId, Ledger, NodeId};
 use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
 
-use crate::base::config::Sealing;
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::Gateway;
 use crate::keys::last_signed::{LastSigned, SignedRange};

@@ -41,12 +41,12 @@ use axum::middleware::{self, Next};
 use axum::response::Response;
 use axum::routing::{get, post};
 use bytes::Bytes;
+use config::Cluster;
 use ledger::Action;
 use protocol::Call as _;
 use tokio::time::Instant;
 
 use crate::backend::Backend;
-use crate::base::config::Cluster;
 use crate::fault_injection::lost_response;
 use crate::limits::reads::ReadLimiter;
 use crate::metrics::Metrics;

@@ -39,6 +39,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use bytes::Bytes;
+use config::Archiving;
 use ledger::state::archive::{ArchiveFile, ArchivedEpoch, EvictionPolicy};
 use ledger::{AssetId, ClusterId, Digest, Epoch, Ledger};
 use parking_lot::{Mutex, RwLock};
@@ -50,7 +51,6 @@ use self::content::Content;
 pub(crate) use self::file_names::is_own_file;
 use self::source::Source;
 pub(crate) use self::source::attachment;
-use crate::base::config::Archiving;
 use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::feed::{ApplyEvent, Backlog};
 use crate::runtime::read_view::ReadView;

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::{Sealing, Timing};
 use ledger::{Epoch, Ledger, NodeId, PublicKey};
 use protocol::response::node::certificate::AwaitedCertificate;
 use protocol::response::node::status::LastEntry;
 use raft::DiskWork;
 
-use crate::base::config::{Sealing, Timing};
 use crate::runtime::checkpoints::CheckpointStatus;
 use crate::runtime::feed::ActorResults;
 use crate::runtime::host::HostStatus;

@@ -230,7 +230,7 @@ mod tests {
             under: None,
         };
         let not_after = ledger::Timestamp::new(not_after).expect("a time");
-        crate::keys::identity::sign_envelope(&key, Digest::ZERO, [1; 16], not_after, action)
+        config::identity::sign_envelope(&key, Digest::ZERO, [1; 16], not_after, action)
     }
 
     #[test]

@@ -1,13 +1,7 @@
-//! Configuration, the interfaces to the environment, the stream protocol, and what the commands read and
-//! print.
+//! The interfaces to the environment, and what several parts of the node share.
 
-pub mod config;
 pub(crate) mod epoch_set;
-pub mod help;
-pub mod output;
 pub mod seams;
 
 pub(crate) use gridseal_client::https;
-pub use protocol::stream as stream_protocol;
-
-pub(crate) use protocol::id_text;
+pub(crate) use protocol::{id_text, stream as stream_protocol};

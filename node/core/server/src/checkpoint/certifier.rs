@@ -9,6 +9,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::identity;
 use ed25519_dalek::{Signer as _, SigningKey};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use ledger::base::canonical::Canonical as _;
@@ -25,7 +26,6 @@ use super::snapshot::State;
 use super::tally::Tally;
 use super::verifier::{Local, ask};
 use crate::gateway::peer_protocol::{Request, Response};
-use crate::keys::identity;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::checkpoints::Signatures;
 use crate::runtime::status;

@@ -7,7 +7,7 @@
 //!    disk.
 //! 2. A founder with an empty log first contacts the other founders, and stops if one knows it with another
 //!    disk ([`FoundingGuard`]).
-//! 3. A founder with an empty log needs the [permit](crate::keys::identity::has_permit) that was made with its
+//! 3. A founder with an empty log needs the [permit](config::identity::has_permit) that was made with its
 //!    key, and which its first log entry uses up. Without that, it neither forms the group nor votes, but
 //!    still follows a leader.
 
@@ -16,11 +16,11 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::identity::PERMIT;
 use futures::future::join_all;
 use ledger::NodeId;
 use raft::{Disk, PeerAddr, Rejection, Replica};
 
-use crate::keys::identity::PERMIT;
 use crate::runtime::notices::Notices;
 
 /// The directory of the record: an empty file named `<group id>-<disk id>`.

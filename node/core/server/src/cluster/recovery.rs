@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
+use config::identity;
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::checkpoint::{Anchor, Certificate, Context, DigestCache, RULES};
 use ledger::log::generation::{Cosignatures, Lineage, Member, Recovery};
@@ -25,7 +26,6 @@ use crate::audit::record::Record;
 use crate::checkpoint::files::{Known, add_digests, check_files};
 use crate::checkpoint::snapshot::{self, Snapshot, State};
 use crate::gateway::copy_seen_version;
-use crate::keys::identity;
 
 /// Why a recovery is not possible.
 #[derive(Debug, thiserror::Error)]

@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
+use config::Sealing;
 use ledger::{Epoch, Ledger};
 use raft::Role;
 use tokio::time::Instant;
 
-use crate::base::config::Sealing;
 use crate::gateway::Gateway;
 
 /// The interval between checks.

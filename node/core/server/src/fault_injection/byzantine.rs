@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use config::identity::sign_envelope;
 use ed25519_dalek::SigningKey;
 use ledger::base::units::MicroCurrency;
 use ledger::crypto::merkle;
@@ -11,8 +12,6 @@ use ledger::log::block::Header;
 use ledger::model::roster::Row;
 use ledger::model::settlement;
 use ledger::{Action, Applied, Body, ClusterId, Entry, Event, Ledger, Wh};
-
-use crate::keys::identity::sign_envelope;
 
 /// The log target on which a node says that it has really misbehaved, so that the simulator can report one
 /// that never had occasion to.

@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use config::identity;
 use ed25519_dalek::SigningKey;
 use ledger::checkpoint::{Certificate, Context, forgery};
 use ledger::{Action, Body, Entry, Ledger, Signature};
@@ -13,7 +14,6 @@ use raft::{Attachments, BoxFuture, Outgoing};
 use super::byzantine::{ByzantineConfig, Misbehaviour, log_misbehaviour};
 use crate::archive;
 use crate::audit::kept_log::Contents;
-use crate::keys::identity;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use config::identity;
 use ed25519_dalek::Signer;
 use ledger::log::generation::Lineage;
 use ledger::{
@@ -26,7 +27,6 @@ use crate::billing::diagnosis::Diagnosis;
 use crate::billing::{BillError, Issued, Order};
 use crate::community::{Query, RunError, RunStatus};
 use crate::fault_injection::{ParentChannel, lost_response};
-use crate::keys::identity;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
 use crate::runtime::status::LedgerStatus;

@@ -9,6 +9,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use config::identity::sign_envelope;
 use ed25519_dalek::SigningKey;
 use ledger::base::canonical::Canonical;
 use ledger::log::envelope::LIFETIME_MS;
@@ -22,7 +23,6 @@ use super::offer::{NotProposed, Offer};
 use super::peer_protocol::{self, Request};
 use super::{Deadlines, Gateway, membership_check};
 use crate::backend::{Backend as _, Receipt, RequestError, late_signature};
-use crate::keys::identity::sign_envelope;
 
 /// The number of entries by which the actors may lag before the node stops accepting writes.
 const MAX_BACKLOG: u64 = 4_096;

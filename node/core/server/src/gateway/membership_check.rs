@@ -9,13 +9,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use config::check_address;
 use ledger::{Action, Body, Entry, Envelope, Ledger, NodeId, Timestamp};
 use parking_lot::RwLock;
 use raft::{ChangeError, Replica, Status};
 
 use super::offer::NotProposed;
 use crate::backend::{ChangeRefusal, late_signature};
-use crate::base::config::check_address;
 use crate::runtime::status;
 
 /// How long members have to acknowledge an entry that a majority has.

@@ -363,6 +363,7 @@ impl Service for PeerService {
 
 #[cfg(test)]
 mod tests {
+    use config::Sealing;
     use ed25519_dalek::{Signer as _, SigningKey};
     use futures::FutureExt as _;
     use ledger::state::archive::ArchiveFile;
@@ -372,7 +373,6 @@ mod tests {
     use parking_lot::RwLock;
 
     use super::*;
-    use crate::base::config::Sealing;
     use crate::base::seams::SystemClock;
     use crate::gateway::sign_envelope;
     use crate::runtime::status::StatusCell;

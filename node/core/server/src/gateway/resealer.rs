@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use config::Sealing;
 use ledger::{Epoch, Ledger, Revision};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::seal_waves::{MAX_WAVE_EPOCHS, wave_len};
 use super::{Backend as _, Gateway, RequestError};
-use crate::base::config::Sealing;
 use crate::runtime::status;
 
 /// The pause when there is nothing to do.

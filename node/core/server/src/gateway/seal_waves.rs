@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use config::identity::sign_envelope;
 use ed25519_dalek::SigningKey;
 use ledger::base::canonical::Canonical as _;
 use ledger::log::envelope::LIFETIME_MS;
@@ -22,7 +23,6 @@ use super::file_checks::IntactFiles;
 use super::offer::NotProposed;
 use super::{Backend as _, Deadlines, Gateway, Receipt, RequestError};
 use crate::archive::ARCHIVED_STATEMENT_BYTES;
-use crate::keys::identity::sign_envelope;
 
 /// The maximum number of epochs in a wave.
 pub(crate) const MAX_WAVE_EPOCHS: usize = 64;

@@ -1,27 +1,7 @@
-//! Keys on disk, signed tokens, and the record of the last signed block.
+//! The record of the last signed block, and the keys that peers may show. The crate `config` reads the key files.
 
-pub mod https;
-pub mod identity;
 pub(crate) mod last_signed;
 pub(crate) mod peer_keys;
 
-pub use gridseal_client::reader_token;
-pub use proofs::{jwks, jwt};
-
-/// Encodes DER as a PEM block with Unix line endings.
-pub(crate) fn to_pem(label: &str, der: &[u8]) -> String {
-    let config = pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF);
-    pem::encode_config(&pem::Pem::new(label, der), config)
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn a_pem_block_has_lines_of_64_characters_and_ends_with_a_line_feed() {
-        let line = "A".repeat(64);
-        assert_eq!(
-            super::to_pem("CERTIFICATE", &[0; 49]),
-            format!("-----BEGIN CERTIFICATE-----\n{line}\nAA==\n-----END CERTIFICATE-----\n")
-        );
-    }
-}
+pub(crate) use gridseal_client::reader_token;
+pub(crate) use proofs::jwt;

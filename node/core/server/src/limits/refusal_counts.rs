@@ -4,11 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use config::identity::key_x;
 use ledger::PublicKey;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-
-use crate::keys::identity::key_x;
 
 /// With so many counters, further keys are counted together.
 const COUNTERS: usize = 64;

@@ -7,6 +7,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use axum::Router;
+use config::https::HttpsIdentity;
 use futures::FutureExt as _;
 use hyper::Request;
 use hyper::body::Incoming;
@@ -21,7 +22,6 @@ use tokio::time::{Sleep, sleep};
 
 use super::caller::Owner;
 use super::https;
-use crate::keys::https::HttpsIdentity;
 
 /// The maximum number of open connections; further ones wait in the listen backlog. Equal to the default
 /// limit of waiting requests.

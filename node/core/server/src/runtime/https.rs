@@ -3,11 +3,10 @@
 use std::io;
 use std::time::Duration;
 
+use config::https::HttpsIdentity;
 use raft::{BoxStream, Stream};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio_rustls::TlsAcceptor;
-
-use crate::keys::https::HttpsIdentity;
 
 /// How long a client may take for the handshake.
 pub(super) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
+use config::https::HttpsIdentity;
+use config::{Cluster, PeerTlsMode};
 use ed25519_dalek::SigningKey;
 use ledger::log::generation::Lineage;
 use ledger::{Genesis, NodeId, PublicKey};
 use raft::{KeyRegistry, NodeKey, PeerTls, Secret};
 use tokio::sync::watch;
 
-use crate::base::config::{Cluster, PeerTlsMode};
-use crate::keys::https::HttpsIdentity;
 use crate::runtime::notices::Notices;
 
 /// How often the notice about peers without TLS is updated.

@@ -19,6 +19,7 @@ mod state;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::Cluster;
 use ed25519_dalek::SigningKey;
 use futures::future::LocalBoxFuture;
 use ledger::log::generation::Lineage;
@@ -31,7 +32,6 @@ pub use self::encryption::Encryption;
 pub use self::error::StartError;
 use self::setup::Setup;
 use self::state::SharedState;
-use crate::base::config::Cluster;
 use crate::base::seams::{LocalUsers, Seams};
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::Gateway;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::Cluster;
 use ledger::log::block::Header;
 use ledger::{Genesis, NodeId};
 use raft::{PeerAddr, Replica, StartOptions};
@@ -14,7 +15,6 @@ use super::setup::Setup;
 use super::state::SharedState;
 use super::{StartError, encryption};
 use crate::actors;
-use crate::base::config::Cluster;
 use crate::cluster::founding::FoundingGuard;
 use crate::cluster::restored;
 use crate::gateway::{Offer, PeerProber, PeerService};
@@ -245,8 +245,9 @@ fn raft_config(id: NodeId, cluster: &Cluster, listen: String, group: [u8; 32], s
 
 #[cfg(test)]
 mod tests {
+    use config::{Log, Timing};
+
     use super::*;
-    use crate::base::config::{Log, Timing};
 
     #[test]
     fn the_raft_config_takes_its_settings_from_the_cluster_file() {

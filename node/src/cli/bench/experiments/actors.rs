@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use gridseal_client::{ApiRequest, Client};
 use protocol::request::balancing::{IsSealed, SealEpoch};
 use serde_json::{Value, json};
 use tokio::time::Instant;
@@ -19,7 +20,6 @@ use super::super::population::{FIRST_EPOCH, Population, Slice};
 use super::super::workload;
 use super::Finding;
 use crate::cli::support::poll::Poll;
-use server::client::{ApiRequest, Client};
 
 /// Meters, each with a contract.
 const METERS: usize = 20_000;

@@ -8,10 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use terminal::thousands;
 use tokio::time::Instant;
 
 use super::super::super::Failure;
-use super::super::super::table::thousands;
 use super::super::cluster::{Cluster, Setup};
 use super::super::load::{Load, LoadSpec};
 use super::super::population::Population;

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use gridseal_client::Client;
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::watch;
@@ -19,7 +20,6 @@ use super::super::load::{Acknowledged, LoadResult, Schedule};
 use super::super::payload::{self, Encoder as _};
 use super::super::population::Population;
 use super::Finding;
-use server::client::Client;
 
 /// Leaders killed.
 const ROUNDS: usize = 10;

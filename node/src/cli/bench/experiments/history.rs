@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use protocol::request::balancing::Balance;
 use serde_json::json;
+use terminal::thousands;
 use tokio::time::Instant;
 
 use super::super::super::Failure;
-use super::super::super::table::thousands;
 use super::super::check;
 use super::super::cluster::{Cluster, Setup};
 use super::super::latency::Latencies;

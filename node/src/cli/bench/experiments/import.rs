@@ -13,6 +13,7 @@ use std::time::Duration;
 use formatting::decimal;
 use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use gridseal_client::{ApiRequest, Client};
 use meters::EPOCH_SECONDS;
 use protocol::request::{asset, balancing};
 use protocol::response::Text;
@@ -20,17 +21,16 @@ use protocol::response::books::epoch::{EpochCounts, EpochSummary};
 use protocol::response::books::statement::Journal;
 use serde::Deserialize;
 use serde_json::json;
+use terminal::thousands;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
 use super::super::super::Failure;
-use super::super::super::table::thousands;
 use super::super::cluster::{Cluster, Setup};
 use super::super::population::mixed;
 use super::Finding;
 use crate::cli::member;
 use crate::cli::support::client::random_key;
-use server::client::{ApiRequest, Client};
 use server::runtime::admin_command::AdminTask;
 
 pub(super) const EPOCHS_A_DAY: u64 = 96;

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
+use terminal::thousands;
 
 use super::super::super::Failure;
-use super::super::super::table::thousands;
 use super::super::cluster::{Cluster, Setup};
 use super::super::load::{Load, LoadSpec};
 use super::super::population::Population;

@@ -10,7 +10,9 @@ use std::path::Path;
 
 use formatting::decimal;
 use meters::EPOCH_SECONDS;
+use proofs::bill::MOST_EPOCHS;
 use serde_json::{Value, json};
+use terminal::thousands;
 use tokio::process::Command;
 use tokio::time::Instant;
 
@@ -18,8 +20,6 @@ use super::super::cluster::{Cluster, Layout, Setup};
 use super::Finding;
 use super::import::{EPOCHS_A_DAY, FIRST_EPOCH, archived, drawn, output_of};
 use crate::cli::Failure;
-use crate::cli::table::thousands;
-use server::bill::MOST_EPOCHS;
 
 /// The correction covers at most this many days.
 const CORRECTED_DAYS: u64 = 30;

@@ -12,11 +12,11 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use terminal::thousands;
 use tokio::time::Instant;
 
 use super::super::super::Failure;
 use super::super::super::support::sealing::seal_epochs;
-use super::super::super::table::thousands;
 use super::super::cluster::{Cluster, Layout, Setup};
 use super::super::payload::{self, Encoder, Encoding};
 use super::super::population::{FIRST_EPOCH, Population, Slice};

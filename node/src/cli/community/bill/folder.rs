@@ -6,11 +6,11 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use community::Invoice;
+use config::identity::create_private_dir;
 
 use crate::cli::Failure;
 use crate::cli::support::client::random_key;
 use crate::cli::support::local_nodes::at;
-use server::keys::identity::create_private_dir;
 
 /// The prefix of a draft invoice's file name.
 pub(super) const DRAFT: &str = "draft-";

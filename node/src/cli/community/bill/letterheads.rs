@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use community::Invoice;
+use proofs::bill::invoice::Letterhead;
 use protocol::response::books::community::ListedRun;
 use study::{Operation, Party};
-
-use server::bill::invoice::Letterhead;
 
 pub(super) struct Letterheads<'a> {
     common: Letterhead,

@@ -13,22 +13,23 @@ use std::time::Duration;
 use ::causes::{Accepted, Report};
 use clap::Args;
 use community::{Invoice, Month};
+use config::identity;
 use ledger::Role;
+use proofs::bill::invoice::{self, Letterhead, kwh};
+use proofs::table;
 use protocol::request::cluster;
 use protocol::response::books::run::{BillingRun, FILE_CAUSES, MISSING_VALUES, MeterDays, NODE_CAUSES};
 use serde_json::json;
+use terminal::outln;
+use terminal::progress::Progress;
 
 use super::apply;
 use super::shared::{self, Session, Target};
-use crate::cli::progress::Progress;
 use crate::cli::support::{client, plain_text};
-use crate::cli::{Failure, causes, table, text};
+use crate::cli::{Failure, causes, text};
 use folder::Staging;
 use letterheads::Letterheads;
 use run::Requests;
-use server::bill::invoice::{self, Letterhead, kwh};
-use server::keys::identity;
-use server::outln;
 
 /// The most meters that a message lists.
 const LISTED: usize = 50;
@@ -312,7 +313,7 @@ impl Command {
         let columns = if previous.is_empty() { 5 } else { 8 };
         let row = |invoice: &Invoice| {
             let mut cells = vec![
-                text::printable(&invoice.member).into_owned(),
+                terminal::printable(&invoice.member).into_owned(),
                 kwh(invoice.energy.from_community),
                 kwh(invoice.energy.to_community),
                 money(
@@ -331,7 +332,7 @@ impl Command {
             cells.resize(columns, String::new());
             cells
         };
-        let pays = format!("pays {}", text::printable(&session.operation.terms.currency));
+        let pays = format!("pays {}", terminal::printable(&session.operation.terms.currency));
         let [bought, sold, paid] =
             ["bought", "sold", "total"].map(|what| format!("{what} {}", month.previous()));
         let head = [

@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use ::community::{Invoice, Month, Proof};
 use causes::Accepted;
+use gridseal_client::{ApiRequest, Error};
 use protocol::Call;
 use protocol::request::community;
 use protocol::response::books::community::{ListedRun, RecordedRuns};
 use protocol::response::books::run::{BillingRun, MISSING_VALUES, Polled};
 use serde::de::DeserializeOwned;
+use terminal::progress::Progress;
 
 use crate::cli::community::shared::Session;
-use crate::cli::progress::Progress;
 use crate::cli::support::poll::Poll;
 use crate::cli::support::wait_notice::WaitNotice;
 use crate::cli::support::{client, sealing};
 use crate::cli::{Failure, text};
-use server::client::{ApiRequest, Error};
 
 /// The pause between two requests for a run that awaits certificates or voters.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -121,7 +121,7 @@ impl<'a> Requests<'a> {
                     "nothing was billed: {why}; see `gridseal status`, and try again once the month is sealed"
                 )));
             }
-            notice.on(&text::printable(&why));
+            notice.on(&terminal::printable(&why));
         }
     }
 

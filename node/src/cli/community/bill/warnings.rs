@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use community::{Entry, Invoice};
+use proofs::bill::invoice::kwh;
 use protocol::response::books::run::BillingRun;
 use study::{Operation, Party};
 
 use crate::cli::community::wording::{is_blank, some_of};
-use server::bill::invoice::kwh;
 
 /// A member's daily energy may change by this factor from one month to the next without a warning.
 const USUAL_FACTOR: i64 = 3;

@@ -10,13 +10,13 @@ mod trader;
 
 use std::time::Duration;
 
+use gridseal_client::Client;
+use terminal::{errln, outln};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::super::Failure;
 use plan::Plan;
-use server::client::Client;
 use server::fault_injection::{LiveCommand, LiveState};
-use server::{errln, outln};
 pub(in crate::cli) use switch::LiveSwitch;
 use trader::Trader;
 

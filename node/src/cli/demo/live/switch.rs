@@ -1,9 +1,9 @@
 //! The state of live trading that the trader shares with the nodes' requests.
 
+use terminal::outln;
 use tokio::sync::watch;
 
 use server::fault_injection::{LiveCommand, LiveState, LiveStatus};
-use server::outln;
 
 /// The switch and its status. Clones share them.
 #[derive(Clone, Debug)]

@@ -5,6 +5,7 @@
 
 use std::time::{Duration, SystemTime};
 
+use gridseal_client::Client;
 use protocol::Call;
 use protocol::request::{balancing, cluster, contract};
 use tokio::time::timeout;
@@ -14,7 +15,6 @@ use super::super::super::support::sealing::seal_epochs;
 use super::super::street::GRID;
 use super::super::{history, own_data};
 use super::plan::{self, LABEL, MAX_CONTRACTS, NO_DEMO, Plan};
-use server::client::Client;
 
 /// After this long an attempt is given up, and a node is chosen again.
 const ATTEMPT: Duration = Duration::from_secs(5);

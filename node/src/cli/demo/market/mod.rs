@@ -10,9 +10,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use community::money::CENT;
+use config::{Cluster, SHIPPED, identity};
 use formatting::decimal;
 use futures::future::join_all;
+use gridseal_client::{ApiRequest, Client};
 use protocol::request::{asset, balancing, market};
+use terminal::{errln, outln};
 use tokio::time::{sleep, timeout};
 
 use crate::cli::Failure;
@@ -20,11 +23,7 @@ use crate::cli::support::client::random_key;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::sealing::seal_some;
 use houses::{GATE, HOUSES, Houses, MARKET, name};
-use server::base::config::{Cluster, SHIPPED};
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{ApiRequest, Client};
-use server::keys::identity;
-use server::{errln, outln};
 
 /// The epoch length, unless the cluster file has one of at most [`LONGEST_EPOCH_MS`].
 const EPOCH_MS: u32 = 5_000;

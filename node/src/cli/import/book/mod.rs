@@ -7,6 +7,7 @@ use std::iter::once;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args};
+use gridseal_client::{ApiRequest, Client};
 use import::Window;
 use import::single_value::{Plan, Value};
 use ledger::Role;
@@ -17,6 +18,7 @@ use protocol::request::balancing::{SetSettlement, SetSettlements};
 use protocol::request::cluster;
 use protocol::request::metering::LastReading;
 use protocol::response::books::write::SetMany;
+use terminal::outln;
 
 use super::lookup::{Lookup, new_meters};
 use crate::cli::ppa;
@@ -27,8 +29,6 @@ use crate::cli::support::{client, period, seal_right, sealing};
 use crate::cli::zone::ZoneOption;
 use crate::cli::{Failure, refusals, text};
 use formatting::quantity;
-use server::client::{ApiRequest, Client};
-use server::outln;
 
 /// How long a request is retried.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -180,7 +180,7 @@ impl Book {
         }
 
         // The value is booked even if sealing has failed.
-        outln!("{}", text::printable(&sentences.join(" ")));
+        outln!("{}", terminal::printable(&sentences.join(" ")));
         sealed?;
         if seals {
             sealing::seal_changed_caps(client, 0).await?;

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use gridseal_client::Client;
 use meters::Clock;
 use protocol::response::books::epoch::EpochSummary;
+use terminal::progress::Progress;
 
 use crate::cli::Failure;
-use crate::cli::progress::Progress;
 use crate::cli::support::poll::Poll;
 use crate::cli::support::sealing::EpochList;
-use server::client::Client;
 
 const PAUSE: Duration = Duration::from_millis(250);
 /// How long to wait while the cluster certifies none of them.

@@ -6,10 +6,9 @@ use std::ops::Range;
 
 use community::Terms;
 use community::layout::Ids;
+use gridseal_client::Client;
 use jiff::civil::Date;
 use protocol::request::community::Completeness;
-
-use server::client::Client;
 
 /// By meter: the whole days that lack values, in the months of a period. `None` if the node doesn't tell this
 /// key.

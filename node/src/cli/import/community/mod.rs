@@ -13,13 +13,14 @@ use std::sync::Arc;
 use ::community::layout::Ids;
 use clap::Args;
 use formatting::abridged_list;
+use gridseal_client::{ApiRequest, Client};
 use import::{Files, tidy};
 use meters::{Clock, EPOCH_SECONDS, Layout};
 use protocol::request::cluster::Genesis;
 use study::Operation;
+use terminal::{outln, thousands};
 
 use self::directions::Directions;
-use super::super::table::thousands;
 use super::super::{Failure, call, text};
 use super::booking::Booking;
 use super::lookup;
@@ -27,8 +28,6 @@ use super::review::Review;
 use super::sources::Sources;
 use super::survey::{self, Settings, Survey};
 use crate::cli::support::seal_right::{self, Sealer};
-use server::client::{ApiRequest, Client};
-use server::outln;
 
 /// Meters that a message names.
 const NAMED: usize = 50;

@@ -6,7 +6,9 @@ mod wording;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use config::identity;
 use ledger::NodeId;
+use terminal::outln;
 
 use self::plan::Plan;
 use crate::cli::printed_commands::as_called;
@@ -15,8 +17,6 @@ use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::{self, MemberFiles};
 use crate::cli::{ClusterPaths, Failure};
 use server::base::seams::{Clock as _, SystemClock};
-use server::keys::identity;
-use server::outln;
 
 #[derive(Debug, Args)]
 pub(super) struct Certificates {

@@ -2,6 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use config::identity::host_certificate::{HostCertificate, NewCertificate, https_files};
+use config::identity::{create_private_dir, node_dir};
+use config::{Cluster, Member, PeerTlsMode};
 use gridseal_client::address::split_scheme;
 use ledger::{NodeId, Timestamp};
 
@@ -9,9 +12,6 @@ use crate::cli::Failure;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::{MemberFiles, https_api, is_for};
 use crate::cli::support::plain_text;
-use server::base::config::{Cluster, Member, PeerTlsMode};
-use server::keys::identity::host_certificate::{HostCertificate, NewCertificate, https_files};
-use server::keys::identity::{create_private_dir, node_dir};
 
 /// A certificate is renewed this long before it expires, which is well before `gridseal status` warns.
 const RENEW_WITHIN_MS: u64 = 60 * 86_400_000;
@@ -180,7 +180,7 @@ fn newest(
 mod tests {
     use std::fs;
 
-    use server::base::config::Tls;
+    use config::Tls;
     use tempfile::TempDir;
 
     use super::*;

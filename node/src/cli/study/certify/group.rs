@@ -3,6 +3,7 @@
 //! The study supplies the parameters of each write as JSON, which its replays also export.
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use gridseal_client::{ApiRequest, Client};
 use protocol::Call;
 use protocol::request::{asset, balancing, contract};
 use protocol::response::books::contract::Contract;
@@ -12,7 +13,6 @@ use study::{Group, ManifestEntry};
 
 use super::super::super::support::{client, sealing};
 use super::super::super::{Failure, totals};
-use server::client::{ApiRequest, Client};
 
 /// The maximum number of firm contracts that are sent concurrently.
 const AT_ONCE: usize = 16;

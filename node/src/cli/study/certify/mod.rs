@@ -13,22 +13,21 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use config::identity;
+use gridseal_client::Client;
 use jiff::civil::Date;
 use ledger::Role;
 use ledger::state::rules_version::NEWEST;
 use protocol::request::cluster;
 use study::{Certification, Study};
+use terminal::progress::Progress;
+use terminal::{outln, thousands};
 
 use super::super::printed_commands::{as_called, quoted};
-use super::super::progress::Progress;
 use super::super::support::client;
-use super::super::table::thousands;
 use super::super::verify::results::CERTIFICATES;
-use super::super::{Failure, refusals, rules, text, totals};
+use super::super::{Failure, refusals, rules, totals};
 use proofs::Compared;
-use server::client::Client;
-use server::keys::identity;
-use server::outln;
 
 /// The first rules version that supports totals and shared contracts.
 const RULES: u32 = 2;
@@ -100,7 +99,7 @@ impl Certify {
             thousands(compared.count.into())
         );
         for note in &firm_notes {
-            outln!("{}", text::printable(note));
+            outln!("{}", terminal::printable(note));
         }
         outln!(
             "To check the results without the cluster: {}",

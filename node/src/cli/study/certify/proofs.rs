@@ -1,6 +1,7 @@
 //! Compares the signed seals with the study.
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use gridseal_client::Client;
 use ledger::query::certificate::{self, Proof, VerifyError};
 use ledger::{ClusterId, NodeId, PublicKey};
 use protocol::request::balancing;
@@ -8,7 +9,6 @@ use study::{Group, Seals};
 
 use super::super::super::Failure;
 use super::super::super::verify::results::figures;
-use server::client::Client;
 
 /// The maximum number of concurrent requests.
 const AT_ONCE: usize = 8;

@@ -6,13 +6,13 @@ mod own_node;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use config::{Cluster, Tls, identity};
+use gridseal_client::trust_ca_file;
+use terminal::errln;
+
 use super::running_up::{Announcement, RunningUp};
 use crate::cli::printed_commands::{as_called, quoted};
 use crate::cli::{ClusterPaths, Failure};
-use server::base::config::{Cluster, Tls};
-use server::client::trust_ca_file;
-use server::errln;
-use server::keys::identity;
 
 /// The cluster file in the current directory.
 pub(in crate::cli) const HERE: &str = "cluster.toml";

@@ -1,11 +1,11 @@
 //! Refuses a cluster file that would open the ledger to strangers.
 
 use ::causes::{Remedy, Report};
+use config::{Cluster, Exposure, split_scheme};
 use ledger::Genesis;
 
 use crate::cli::support::local_nodes::is_loopback;
 use crate::cli::{Failure, causes};
-use server::base::config::{Cluster, Exposure, split_scheme};
 
 /// Stops at the causes that the cluster file doesn't accept: those of `plain-text` that the caller has found,
 /// and `open-development`. `consequence` says what the command has left undone.

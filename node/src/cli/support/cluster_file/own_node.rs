@@ -4,11 +4,10 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
+use config::identity::host_certificate::generated_files;
+use config::identity::node_key_path;
+use config::{Cluster, Member, Tls, split_scheme};
 use gridseal_client::set_listening_addresses;
-
-use server::base::config::{Cluster, Member, Tls, split_scheme};
-use server::keys::identity::host_certificate::generated_files;
-use server::keys::identity::node_key_path;
 
 /// Makes this process's clients also try the listening addresses of this host's node. Its key is in the first
 /// of these data directories that has any node's.
@@ -62,7 +61,7 @@ fn listening_addresses(node: &Member) -> Vec<String> {
 mod tests {
     use std::fs;
 
-    use server::keys::identity::host_certificate::https_files;
+    use config::identity::host_certificate::https_files;
 
     use super::*;
 

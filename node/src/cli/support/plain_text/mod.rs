@@ -6,12 +6,12 @@ pub(in crate::cli) mod wording;
 use std::path::Path;
 
 use ::causes::Report;
+use config::identity::host_certificate::generated_files;
+use config::{Cluster, Member, PeerTlsMode, Tls};
 use gridseal_client::address::is_loopback;
 use gridseal_client::may_send_token;
 
 use crate::cli::{Failure, causes};
-use server::base::config::{Cluster, Member, PeerTlsMode, Tls};
-use server::keys::identity::host_certificate::generated_files;
 
 /// Stops a command with a key or a token unless it can call at least one of these nodes.
 pub(in crate::cli) fn check_token(nodes: &[String]) -> Result<(), Failure> {

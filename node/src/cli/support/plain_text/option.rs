@@ -2,8 +2,7 @@
 
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, ArgAction, ArgMatches, Command};
-
-use server::base::config::Exposure;
+use config::Exposure;
 
 const ACCEPT: &str = "accept";
 const HELP: &str = "With plain-text, send the token to other hosts without HTTPS, as through a VPN";

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use ::causes::{Command, Remedy, Report};
+use config::identity::host_certificate::https_files;
+use config::identity::{load_genesis, node_dir};
+use config::{Cluster, Exposure, Member, split_scheme};
 use gridseal_client::address::on_loopback;
 
 use crate::cli::support::cluster_file;
-use server::base::config::{Cluster, Exposure, Member, split_scheme};
-use server::keys::identity::host_certificate::https_files;
-use server::keys::identity::{load_genesis, node_dir};
 
 fn report(address: &str, message: String) -> Report {
     let address = address.to_owned();

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use protocol::response::books::audit::Block;
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
+use terminal::thousands;
 use tokio::time::Instant;
 
 use crate::cli::fault_wording::subject;
 use crate::cli::support::certificate;
-use crate::cli::table::thousands;
 
 /// The versions of one block, by the nodes that have it.
 pub(super) type Copies = BTreeMap<u64, Block>;

@@ -12,8 +12,9 @@ use std::convert::Infallible;
 use std::path::Path;
 use std::time::Duration;
 
+use config::{Cluster, identity};
 use futures::future::join_all;
-use gridseal_client::Client;
+use gridseal_client::{Client, Error};
 use protocol::request::cluster;
 use protocol::response::books::audit::Block;
 use protocol::response::node::status::Status;
@@ -24,10 +25,7 @@ use self::blocks::{Batch, Copies};
 use self::change_tracker::ChangeTracker;
 use crate::cli::fault_controller::{FaultController, Imminent};
 use crate::cli::text;
-use server::base::config::Cluster;
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::Error;
-use server::keys::identity;
 
 const POLL: Duration = Duration::from_millis(500);
 /// How long a node may take to list blocks.

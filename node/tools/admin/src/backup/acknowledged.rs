@@ -5,7 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::Cluster;
 use futures::future::select_ok;
+use gridseal_client::Client;
 use ledger::log::generation::Lineage;
 use ledger::{Genesis, NodeId};
 use protocol::request;
@@ -15,8 +17,6 @@ use raft::offline::{self, Image};
 use tokio::time::timeout;
 
 use crate::{dial_out, local_nodes};
-use server::base::config::Cluster;
-use server::client::Client;
 use server::cluster::recovery;
 
 /// How long a majority may take to answer, which allows for an election.

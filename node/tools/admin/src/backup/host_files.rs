@@ -5,11 +5,12 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
+use config::Tls;
+use config::identity::{self, host_certificate};
+use terminal::errln;
+
 use crate::Failure;
 use crate::{local_nodes, member_files};
-use server::base::config::Tls;
-use server::errln;
-use server::keys::identity::{self, host_certificate};
 
 /// The backup's directory for certificates that can't keep their path relative to the cluster file.
 const ELSEWHERE: &str = "other-certificates";

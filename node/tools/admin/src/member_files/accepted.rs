@@ -3,13 +3,13 @@
 //! The record travels with that file to customers and into backups. It is a comment, because earlier releases
 //! refuse unknown options.
 
+use config::identity::card::{Card, SignedCard};
+use config::identity::{key_x, parse_key_x};
 use ledger::{Genesis, NodeId, PublicKey};
 
 use super::{MemberFiles, whole_lines};
 use crate::Failure;
 use crate::local_nodes::at;
-use server::keys::identity::card::{Card, SignedCard};
-use server::keys::identity::{key_x, parse_key_x};
 
 #[derive(Debug, PartialEq)]
 struct Record {
@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     fn a_damaged_record_is_never_taken_for_a_missing_one() {
-        let key = server::keys::identity::public(&ed25519_dalek::SigningKey::from_bytes(&[1; 32]));
+        let key = config::identity::public(&ed25519_dalek::SigningKey::from_bytes(&[1; 32]));
         let record = Record {
             created: 17,
             node_key: key,

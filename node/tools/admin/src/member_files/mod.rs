@@ -11,6 +11,9 @@ use std::io::{self, Write as _};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use config::identity::card::SignedCard;
+use config::identity::host_certificate::HostCertificate;
+use config::{Cluster, Tls};
 use gridseal_client::certificate::Scope;
 use ledger::NodeId;
 use serde::Deserialize;
@@ -21,9 +24,6 @@ pub use self::operator::{https_api, is_for};
 use crate::Failure;
 use crate::drafts;
 use crate::local_nodes::at;
-use server::base::config::{Cluster, Tls};
-use server::keys::identity::card::SignedCard;
-use server::keys::identity::host_certificate::HostCertificate;
 
 /// The name of the bundle, unless the cluster file names another as `tls.ca`.
 const BUNDLE: &str = "certificates.pem";
@@ -349,8 +349,8 @@ pub fn replace(path: &Path, text: &str) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use config::identity::card::Card;
     use ledger::Timestamp;
-    use server::keys::identity::card::Card;
 
     use super::*;
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use config::{Cluster, identity};
 use ledger::log::generation::Member;
 use ledger::{Ledger, NodeId, PublicKey};
 
@@ -9,8 +10,6 @@ use super::Options;
 use crate::Failure;
 use crate::dial_out::Unelectable;
 use crate::local_nodes::is_loopback;
-use server::base::config::Cluster;
-use server::keys::identity;
 
 /// Where a voter's key comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,6 +4,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use config::identity;
 use ledger::log::generation::{Lineage, Recovery};
 use ledger::{Genesis, NodeId, PublicKey};
 use raft::FileDisk;
@@ -14,7 +15,6 @@ use super::swap::Swap;
 use crate::local_nodes::{self, at};
 use crate::{Failure, disk_source};
 use server::cluster::recovery::{Source, group_id, has_run};
-use server::keys::identity;
 
 /// A recovery that `generation.json` records, and whose draft remains.
 pub struct Interrupted {

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use causes::Accepted;
+use config::identity::{self, key_x};
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::log::generation::{Cosignatures, Lineage, Recovery};
 use ledger::{Genesis, Signature};
@@ -14,7 +15,6 @@ use super::kept::Kept;
 use super::plan::REVOCATIONS;
 use crate::Failure;
 use crate::local_nodes::at;
-use server::keys::identity::{self, key_x};
 
 const FORMAT: &str = "gridseal-recovery-v1";
 

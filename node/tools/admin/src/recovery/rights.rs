@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use config::identity::key_x;
 use ledger::{Grant, Ledger, PublicKey};
 use serde::{Deserialize, Serialize};
-
-use server::keys::identity::key_x;
 
 /// A role that a key holds on a scope.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -15,6 +15,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use config::identity;
 use ledger::NodeId;
 use ledger::log::generation::Recovery;
 use raft::offline::Image;
@@ -23,7 +24,6 @@ use raft::{Disk as _, DiskLock, FileDisk};
 use crate::Failure;
 use crate::disk_source::OLD_DATA;
 use crate::local_nodes::{self, at};
-use server::keys::identity;
 
 const DRAFT: &str = "partial-";
 const LOCK: &str = "lock";

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use checkers::history::Shown;
+use gridseal_client::reader_token;
 use ledger::{Action, Epoch, Timestamp};
 use serde_json::{Value, json};
-use server::keys::reader_token;
 
 use super::client::{Client, is_definite};
 use super::directory::{Holder, id};

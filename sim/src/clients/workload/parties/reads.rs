@@ -2,9 +2,9 @@
 
 use checkers::history::{Credential, PrivateRead, Query};
 use ed25519_dalek::SigningKey;
+use gridseal_client::reader_token;
 use ledger::Timestamp;
 use serde_json::json;
-use server::keys::reader_token;
 
 use super::client::{Client, is_definite};
 use super::directory::{ASSETS, Holder, asset};

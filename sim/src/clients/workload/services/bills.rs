@@ -4,8 +4,8 @@ use std::ops::RangeInclusive;
 
 use checkers::history::services::IssuedBill;
 use ledger::Digest;
+use proofs::bill::{Bill, Proof};
 use serde_json::{Value, json};
-use server::bill::{Bill, Proof};
 
 use crate::clients::workload::client::Client;
 use crate::clients::workload::{FIRST_EPOCH, LATE_EPOCHS};

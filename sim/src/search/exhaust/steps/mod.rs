@@ -12,7 +12,7 @@ mod text;
 use std::io;
 use std::path::Path;
 
-use server::outln;
+use terminal::outln;
 
 use self::step_fault::{StepFault, fault_ms};
 use self::table::{Cell, Failure, Row, Seal, Table};

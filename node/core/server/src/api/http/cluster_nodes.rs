@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::{Cluster, split_scheme};
 use gridseal_client::address::is_dial_out;
+use gridseal_client::{ApiRequest, ApiResponse, Client};
 use ledger::NodeId;
 use parking_lot::Mutex;
 use protocol::response::node::cluster::DialOut;
@@ -13,8 +15,6 @@ use tokio::time::{Instant, timeout};
 
 use super::csrf::host_name;
 use crate::backend::Backend;
-use crate::base::config::{Cluster, split_scheme};
-use crate::client::{ApiRequest, ApiResponse, Client};
 
 /// Each client here has one address, and this is its position.
 const ONLY_NODE: usize = 0;

@@ -5,9 +5,9 @@ use std::net::IpAddr;
 use axum::http::header::HOST;
 use axum::http::{Extensions, HeaderMap};
 use causes::{Remedy, Report};
+use config::Exposure;
 
 use super::csrf::{host_name, is_own_name};
-use crate::base::config::Exposure;
 use crate::runtime::caller::Caller;
 use crate::runtime::http_server::ClientAddr;
 

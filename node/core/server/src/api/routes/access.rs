@@ -38,7 +38,7 @@ async fn public_key(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let der = [&DER_PREFIX[..], &key.0].concat();
 
     Ok(ApiResponse::json(NodeKey {
-        public_key: crate::keys::to_pem("PUBLIC KEY", &der),
+        public_key: config::to_pem("PUBLIC KEY", &der),
         jwk: (&key).into(),
         jwt_options: JwtOptions {
             algorithms: vec!["EdDSA".to_owned()],

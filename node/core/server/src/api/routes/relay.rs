@@ -18,7 +18,6 @@ use serde_json::{Value, json};
 
 use crate::api::http::spec::Access;
 use crate::api::http::{ApiError, AppState, csrf, response};
-use crate::client;
 
 pub(crate) const PATH: &str = "/api/relay";
 
@@ -82,7 +81,7 @@ async fn relay(state: &AppState, request: &Parts, call: Option<RelayedCall>) -> 
         ));
     };
 
-    let mut relayed = client::ApiRequest::new(&call.action, &call.parameters);
+    let mut relayed = gridseal_client::ApiRequest::new(&call.action, &call.parameters);
     relayed.local = call.local;
     match target.transmit(0, &relayed, None).await {
         // A response without the ledger's time is a proxy's.

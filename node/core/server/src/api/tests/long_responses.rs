@@ -6,11 +6,11 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::header::{CONTENT_LENGTH, RETRY_AFTER};
 use axum::http::{Request, StatusCode};
+use config::Cluster;
 use serde_json::{Value, json};
 use tower::ServiceExt as _;
 
 use super::{BEGUN, Client, EPOCH_MS, Solo};
-use crate::base::config::Cluster;
 
 /// Books one value of each meter in an epoch, all under the root.
 fn settle(client: &Client, epoch: u64, meters: std::ops::Range<u32>) {

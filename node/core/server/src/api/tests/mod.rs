@@ -35,6 +35,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderMap, Request, StatusCode};
+use config::Cluster;
 use ed25519_dalek::{Signer, SigningKey};
 use futures::future::BoxFuture;
 use ledger::log::block::Attestation;
@@ -48,7 +49,6 @@ use tower::ServiceExt;
 
 use crate::archive::ArchiveStatus;
 use crate::backend::{Backend, Grouping, Health, NodeStatus, Receipt, RequestError};
-use crate::base::config::Cluster;
 use crate::runtime::admin_command::{self, AdminCommand, AdminError, AdminOutcome, AdminTask};
 use crate::runtime::events::{Events, NodeEvent};
 
@@ -234,7 +234,7 @@ impl Backend for Solo {
     fn grouping(&self) -> Option<Grouping> {
         Some(Grouping {
             signer: public(&key(3)),
-            archiving: crate::base::config::Archiving::default().policy(),
+            archiving: config::Archiving::default().policy(),
         })
     }
 

@@ -353,7 +353,7 @@ fn the_served_genesis_parses_as_a_genesis_file() {
     let folder = tempfile::tempdir().expect("a directory");
     let path = folder.path().join("genesis.json");
     std::fs::write(&path, got.to_string()).expect("writable");
-    let genesis = crate::keys::identity::read_genesis(&path).expect("a genesis");
+    let genesis = config::identity::read_genesis(&path).expect("a genesis");
     assert_eq!(genesis.cluster(), client.solo.ledger.read().cluster());
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use config::identity::{key_x, sign_envelope};
 use ed25519_dalek::SigningKey;
 use ledger::base::canonical::{Canonical as _, DecodeError};
 use ledger::{Action, Digest, EnvelopeRef, PublicKey, Timestamp};
@@ -11,7 +12,6 @@ use super::{Client, EPOCH_MS, key, public};
 use crate::api::http::spec::Access;
 use crate::api::signable::{Signable, Write};
 use crate::api::{details, routes, summary};
-use crate::keys::identity::{key_x, sign_envelope};
 use crate::keys::reader_token;
 use protocol::input::PACKED;
 

@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use config::Cluster;
+use gridseal_client::stream::StreamClient;
 use ledger::base::canonical::Canonical;
 use ledger::{Action, AssetId, Epoch, GramsCo2, Settlement, Timestamp, Wh};
 use serde_json::json;
@@ -19,9 +21,7 @@ use crate::api::http::state::Limits;
 use crate::api::routes::stream;
 use crate::backend::Backend;
 use crate::backend::RequestError;
-use crate::base::config::Cluster;
 use crate::base::stream_protocol::{StreamRequest, StreamResponse, take};
-use crate::client::stream::StreamClient;
 use crate::metrics::Metrics;
 use crate::runtime::http_server::IDLE_TIMEOUT;
 

@@ -8,6 +8,7 @@ mod groups;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use config::Archiving;
 use ed25519_dalek::{Signer as _, SigningKey};
 use futures::FutureExt as _;
 use ledger::log::block::Attestation;
@@ -27,7 +28,6 @@ use tokio::sync::{mpsc, watch};
 
 use super::format::{self, Names};
 use super::{Archive, decode};
-use crate::base::config::Archiving;
 use crate::gateway::sign_envelope;
 use crate::runtime::read_view::ReadView;
 

@@ -11,6 +11,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::Sealing;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use ledger::log::entry::NEWEST;
 use ledger::{Action, Ledger, NodeId, SealPolicy, Timestamp};
@@ -25,7 +26,6 @@ use super::cadence;
 use super::peer_protocol::{self, Report, Request, Response};
 use super::timestamp::{Clocks, TimePolicy, majority_time, millis};
 use crate::backend::{Health, Registry, RequestError};
-use crate::base::config::Sealing;
 use crate::base::seams::Clock;
 use crate::runtime::link_stats::LinkStats;
 use crate::runtime::status::{CachedCount, StatusCell};

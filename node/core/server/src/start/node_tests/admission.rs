@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use config::identity::{key_x, public};
 use ledger::{Action, Digest, Envelope, Grant, Limit, Role};
 
 use super::three_nodes::{
     Three, act, asked, edge, epoch, key, on_local_set, reached, settle, stop, upsert, within,
 };
 use crate::gateway::{Backend as _, RequestError, sign_envelope};
-use crate::keys::identity::{key_x, public};
 use crate::runtime::host::{HostStatus, Resource};
 use crate::start::Node;
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
+use config::Cluster;
 use ed25519_dalek::SigningKey;
 use ledger::log::entry::NEWEST;
 use ledger::model::balancing_rule::Rule;
@@ -18,7 +19,6 @@ use raft::{BoxFuture, BoxStream, FileDisk, Listener, Network};
 use tokio::sync::mpsc;
 use tower::ServiceExt as _;
 
-use crate::base::config::Cluster;
 use crate::base::seams::{Clock, Seams, SystemClock, SystemEntropy};
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::{Backend as _, Receipt};

@@ -10,8 +10,10 @@ mod actions;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use config::identity::{self, public, sign_envelope};
 use ed25519_dalek::SigningKey;
 use futures::future::{try_join, try_join_all};
+use gridseal_client::{ApiRequest, Client, new_nonce};
 use ledger::base::canonical::Canonical as _;
 use ledger::{Action, ClusterId, Role, SealPolicy};
 use protocol::ErrorBody;
@@ -25,8 +27,6 @@ use crate::cli::Failure;
 use crate::cli::bench::cluster::{Cluster, Layout, Setup};
 use crate::cli::bench::latency::Latencies;
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{ApiRequest, Client, new_nonce};
-use server::keys::identity::{self, public, sign_envelope};
 
 const DURATION: Duration = Duration::from_secs(300);
 const TARGET_RSS_BYTES: u64 = 1_000_000_000;

@@ -11,12 +11,15 @@ use std::ops::Range;
 use std::time::Duration;
 
 use clap::Args;
+use config::identity;
+use gridseal_client::{ApiRequest, Client, new_nonce};
 use ledger::base::canonical::Canonical as _;
 use ledger::market::MAX_HORIZON;
 use ledger::query::certificate::verify_clearing;
 use ledger::{Action, Epoch};
 use protocol::request::{asset, balancing, market};
 use serde_json::json;
+use terminal::thousands;
 use tokio::time::sleep;
 
 use super::Finding;
@@ -25,11 +28,8 @@ use crate::cli::bench::cluster::{Cluster, Layout, Setup};
 use crate::cli::bench::latency::Latencies;
 use crate::cli::support::client::random_key;
 use crate::cli::support::poll::Poll;
-use crate::cli::table::thousands;
 use book::{Books, MARKET, Outcome, member_id};
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{ApiRequest, Client, new_nonce};
-use server::keys::identity;
 
 /// The epoch length while gates are timed.
 const EPOCH_MS: u64 = 1_000;

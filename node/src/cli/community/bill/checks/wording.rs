@@ -1,10 +1,10 @@
 //! The words and remedies of the files' causes.
 
 use causes::{Command, Remedy, Report};
+use proofs::bill::invoice::kwh;
 
 use super::Cause;
 use crate::cli::community::wording::some_of;
-use server::bill::invoice::kwh;
 
 pub(super) fn report(cause: &Cause) -> Report {
     Report::of(cause, message(cause)).remedy(remedy(cause))

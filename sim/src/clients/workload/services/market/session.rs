@@ -8,11 +8,11 @@ use checkers::history::market::{Order, OrderRequest, Placed};
 use checkers::history::services::Services;
 use checkers::history::{History, Outcome};
 use ed25519_dalek::SigningKey;
+use gridseal_client::reader_token;
 use ledger::Timestamp;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use server::gateway::sign_envelope;
-use server::keys::reader_token;
 
 use crate::clients::workload::client::{check_response, record_attempt};
 use crate::clients::workload::genesis::{EPOCH_LENGTH_MS, PARTIES_EPOCH_LENGTH_MS};

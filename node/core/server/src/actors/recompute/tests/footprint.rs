@@ -3,12 +3,12 @@
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
 
+use config::Archiving;
 use ledger::Signature;
 use ledger::log::block::Attestation;
 use ledger::state::archive::{ArchiveTask, ArchivedEpoch, Extent, GroupPart, Slice};
 
 use super::*;
-use crate::base::config::Archiving;
 
 thread_local! {
     /// The bytes that this thread has allocated less those it has freed, with wrapping.

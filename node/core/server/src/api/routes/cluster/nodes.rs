@@ -22,7 +22,6 @@ use crate::api::guard;
 use crate::api::http::cluster_nodes::ClusterNode;
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
-use crate::client;
 
 /// How long a response is cached.
 const CACHE_TTL: Duration = Duration::from_millis(500);
@@ -77,7 +76,7 @@ async fn add_dial_outs(request: &ApiRequest, nodes: &[ClusterNode], statuses: &m
     }
 
     let own_id = request.backend.status().node;
-    let query = &client::ApiRequest::of(&request::cluster::DialOuts::new()).local();
+    let query = &gridseal_client::ApiRequest::of(&request::cluster::DialOuts::new()).local();
     let mut requests = Vec::new();
     for (node, status) in nodes.iter().zip(&*statuses) {
         if node.id != own_id && status.is_ok() {
@@ -104,7 +103,7 @@ fn fill_in(nodes: &[ClusterNode], statuses: &mut [Result<Value, String>], member
 
 /// Each node's status as plain JSON, so that the fields of another build are relayed unchanged.
 async fn statuses(nodes: &[ClusterNode], own: &Status) -> Vec<Result<Value, String>> {
-    let status = &client::ApiRequest::of(&request::cluster::Status::new()).local();
+    let status = &gridseal_client::ApiRequest::of(&request::cluster::Status::new()).local();
     let requests = nodes.iter().map(|node| async move {
         if own.node == node.id {
             Ok(json!(own))
@@ -122,7 +121,8 @@ async fn digests(
     newest: &[(&ClusterNode, Block)],
     token: Option<&str>,
 ) -> Vec<(NodeId, Option<Hex>)> {
-    let request = &client::ApiRequest::of(&request::cluster::Blocks::new().from(index).limit(1)).local();
+    let request =
+        &gridseal_client::ApiRequest::of(&request::cluster::Blocks::new().from(index).limit(1)).local();
     let mut requests = Vec::new();
     for (node, block) in newest {
         requests.push(async move {

@@ -9,7 +9,6 @@ use serde::Deserialize as _;
 use crate::api::guard;
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route, parse};
-use crate::client;
 
 pub(crate) const ROUTES: &[Route] =
     &[
@@ -46,7 +45,7 @@ async fn certified_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> 
     // With `own`, the other nodes answer only for themselves, and don't query the cluster in turn.
     let mut own_only = request::cluster::CertifiedEpochs::new().own(true);
     own_only.before = before.map(Epoch::get);
-    let query = &client::ApiRequest::of(&own_only).local();
+    let query = &gridseal_client::ApiRequest::of(&own_only).local();
     let nodes = request.cluster_nodes.current(&*request.backend);
     let token = &guard::node_token(&*request.backend);
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use config::identity::key_x;
 use ledger::{Ledger, Limit, PublicKey};
 use protocol::actions::access::set_limits;
 use protocol::request;
@@ -11,7 +12,6 @@ use crate::api::http::parse::public_key;
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
 use crate::api::wire::outcome;
-use crate::keys::identity::key_x;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::access::SetLimits>(|request| Box::pin(outcome::write(request, set_limits)))

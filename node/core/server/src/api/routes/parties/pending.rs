@@ -1,5 +1,6 @@
 //! `access.pending`: the actions, proposals and seals that wait for somebody's signature.
 
+use config::identity::key_x;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
 use ledger::log::outcome::Missing;
@@ -19,7 +20,6 @@ use crate::api::wire;
 use crate::api::wire::summary::{summary, summary_epochs};
 use crate::backend::late_signature::is_leftover;
 use crate::base::id_text::quoted_id;
-use crate::keys::identity::key_x;
 
 /// The maximum size in bytes of an action whose encoding is included in a list.
 const MAX_LISTED_BYTES: usize = 4096;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use config::identity::key_x;
 use ledger::{Grant, PublicKey, Role};
 use protocol::actions::access::{grant, replace_key, revoke, set_admins, set_policy, withdraw};
 use protocol::request;
@@ -12,7 +13,6 @@ use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
 use crate::api::reader::Reader;
 use crate::api::wire::outcome;
-use crate::keys::identity::key_x;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::access::Grant>(|request| Box::pin(outcome::write(request, grant))).refusals(&[

@@ -18,6 +18,7 @@ mod writes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use config::Cluster;
 use ed25519_dalek::SigningKey;
 use ledger::base::canonical::Canonical as _;
 use ledger::model::balancing_rule::Rule;
@@ -31,7 +32,6 @@ use serde_json::Value;
 use self::Actor::*;
 use super::{BEGUN, Client, EPOCH_MS, Got, NODE, Solo, key, public};
 use crate::backend::Backend as _;
-use crate::base::config::Cluster;
 use crate::keys::reader_token;
 
 /// The current epoch, from entry 100 to entry 999.
