@@ -88,6 +88,7 @@ mod tests {
             name: name.to_owned(),
             facts: serde_json::Map::new(),
             message: String::new(),
+            mentions: Vec::new(),
             remedies: Vec::new(),
         }
     }

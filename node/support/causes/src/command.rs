@@ -1,20 +1,36 @@
 //! A call of `gridseal` as a list of arguments, so that no id in it can be mistaken for an option.
 
 use std::fmt::{self, Display};
+use std::sync::OnceLock;
 
-use formatting::shell_words;
+use formatting::shell_word;
 use serde::{Deserialize, Serialize};
 
 /// Ends the options of a command line.
 const END_OF_OPTIONS: &str = "--";
 
-/// The arguments after the program's name. It displays as a line to paste into a shell.
+/// Writes a command with the path and the connection with which this process was called.
+pub type Caller = fn(&Command) -> String;
+
+static CALLER: OnceLock<Caller> = OnceLock::new();
+
+/// Decides how this process [prints](Command::printed) commands. Only the first call has an effect.
+pub fn set_caller(caller: Caller) {
+    CALLER.get_or_init(|| caller);
+}
+
+/// The [printed](Command::printed) form of a command whose words are all fixed, such as `ppa list --all`.
+pub fn printed(words: &'static str) -> String {
+    Command::new(words).printed()
+}
+
+/// The arguments after the program's name. It displays as a line for a shell that is the same in every process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Command(Vec<String>);
 
 impl Command {
-    /// A subcommand, such as `seal` or `ppa end`.
+    /// A subcommand, such as `seal` or `ppa end`, and any further words that are fixed.
     pub fn new(subcommand: &str) -> Command {
         Command(subcommand.split(' ').map(str::to_owned).collect())
     }
@@ -29,6 +45,31 @@ impl Command {
         }
         self.0.push(operand);
         self
+    }
+
+    /// Adds positional arguments.
+    #[must_use]
+    pub fn operands(mut self, operands: &[&str]) -> Command {
+        let has_hyphen = operands.iter().any(|operand| operand.starts_with('-'));
+        if has_hyphen && self.end_of_options().is_none() {
+            self.0.push(END_OF_OPTIONS.to_owned());
+        }
+        operands.iter().fold(self, Command::operand)
+    }
+
+    /// Adds `name=value`, which is a parameter of `call`.
+    #[must_use]
+    pub fn parameter(self, name: &str, value: impl Display) -> Command {
+        self.operand(format_args!("{name}={value}"))
+    }
+
+    /// Adds `--name value` if there is a value.
+    #[must_use]
+    pub fn optional(self, name: &str, value: Option<impl Display>) -> Command {
+        match value {
+            Some(value) => self.option(name, value),
+            None => self,
+        }
     }
 
     /// Adds `--name value`.
@@ -53,8 +94,41 @@ impl Command {
         &self.0
     }
 
+    /// The arguments up to a `--`, after which nothing is an option.
+    pub fn leading_arguments(&self) -> &[String] {
+        &self.0[..self.end_of_options().unwrap_or(self.0.len())]
+    }
+
+    /// The line that the user of this process can paste. It is for the terminal: what is stored, logged or
+    /// sent to others has the displayed form.
+    pub fn printed(&self) -> String {
+        match CALLER.get() {
+            Some(caller) => caller(self),
+            None => self.to_string(),
+        }
+    }
+
+    /// The line for a shell, given the program's name or its quoted path.
+    pub fn line(&self, program: &str) -> String {
+        let is_call = self.0.first().is_some_and(|subcommand| subcommand == "call");
+        let leading = self.leading_arguments().len();
+
+        let mut words = vec![program.to_owned()];
+        for (place, argument) in self.0.iter().enumerate() {
+            let may_have_name = place < leading && (is_call || argument.starts_with("--"));
+            words.push(match argument.split_once('=') {
+                // `meterId='my roof'` is easier to read than `'meterId=my roof'`.
+                Some((name, value)) if may_have_name && !value.is_empty() => {
+                    format!("{}={}", shell_word(name), shell_word(value))
+                }
+                _ => shell_word(argument),
+            });
+        }
+        words.join(" ")
+    }
+
     fn before_operands(mut self, argument: String) -> Command {
-        let place = self.end_of_options().unwrap_or(self.0.len());
+        let place = self.leading_arguments().len();
         self.0.insert(place, argument);
         self
     }
@@ -73,7 +147,7 @@ impl FromIterator<String> for Command {
 
 impl Display for Command {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "gridseal {}", shell_words(&self.0))
+        f.write_str(&self.line("gridseal"))
     }
 }
 
@@ -94,5 +168,18 @@ mod tests {
             Command::new("seal").option("under", "-a").arguments(),
             ["seal", "--under=-a"]
         );
+        assert_eq!(
+            Command::new("ppa order").operands(&["roof", "-a"]).to_string(),
+            "gridseal ppa order -- roof -a"
+        );
+    }
+
+    #[test]
+    fn only_the_value_of_a_parameter_or_an_option_is_quoted() {
+        let call = Command::new("call a.b").parameter("meterId", "my roof");
+        assert_eq!(call.to_string(), "gridseal call a.b meterId='my roof'");
+
+        let seal = Command::new("seal").operand("a=b c").option("under", "-d e");
+        assert_eq!(seal.to_string(), "gridseal seal 'a=b c' --under='-d e'");
     }
 }

@@ -4,12 +4,17 @@
 //! and remedies, and goes on only if the user has [accepted](Accepted) all of them by name.
 //! `docs/reference/causes.md` lists the names.
 //!
+//! Any other advice is a [`Message`], which has the [`Command`]s that it mentions beside its text. A program
+//! that [knows how it was called](set_caller) prints them so that they work when they are pasted.
+//!
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
 mod accepted;
 mod command;
+mod message;
 mod report;
 
 pub use accepted::{Accepted, UnknownName};
-pub use command::Command;
+pub use command::{Caller, Command, printed, set_caller};
+pub use message::{Mentions, Message, complete};
 pub use report::{Cause, Remedy, Report};

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::command::Command;
+use crate::message::Message;
 
 /// A finding that can make a result wrong. It serializes as an object, whose fields are its facts.
 pub trait Cause: Serialize {
@@ -25,40 +26,44 @@ pub struct Report {
     pub facts: Map<String, Value>,
     /// What was found, as a clause without a full stop.
     pub message: String,
+    /// The commands in `message`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub mentions: Vec<Command>,
     /// What the user can do instead of accepting it.
     pub remedies: Vec<Remedy>,
 }
 
 impl Report {
     /// The report of a cause, still without remedies.
-    pub fn of(cause: &impl Cause, message: impl Into<String>) -> Report {
+    pub fn of(cause: &impl Cause, message: impl Into<Message>) -> Report {
         let mut facts = match serde_json::to_value(cause) {
             Ok(Value::Object(facts)) => facts,
             _ => Map::new(),
         };
         facts.remove("name");
 
+        let Message { text, mentions } = message.into();
         Report {
             name: cause.name().to_owned(),
             facts,
-            message: message.into(),
+            message: text,
+            mentions,
             remedies: Vec::new(),
         }
     }
 
     /// The message and the remedies as plain text, with each command in backticks.
-    pub fn in_one_line(&self) -> String {
-        let mut text = self.message.clone();
-        for Remedy { advice, commands } in &self.remedies {
-            text += &format!(". {advice}");
-            if !commands.is_empty() {
-                text += &format!(
-                    ": {}",
-                    list(commands.iter().map(|command| format!("`{command}`")))
-                );
+    pub fn in_one_line(&self) -> Message {
+        let mut line = Message::from(&self.message).mentioning(&self.mentions);
+        for remedy in &self.remedies {
+            line.text += &format!(". {}", remedy.advice);
+            if !remedy.commands.is_empty() {
+                let commands = remedy.commands.iter().map(|command| format!("`{command}`"));
+                line.text += &format!(": {}", list(commands));
             }
+            line = line.mentioning(&remedy.mentions).mentioning(&remedy.commands);
         }
-        text
+        line
     }
 
     /// Adds a remedy.
@@ -74,15 +79,20 @@ impl Report {
 pub struct Remedy {
     /// When and why to take it, as a sentence without its last mark.
     pub advice: String,
+    /// The commands in `advice`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub mentions: Vec<Command>,
     /// What to run, in order. It is empty if only the user knows the command, such as the import of a file.
     pub commands: Vec<Command>,
 }
 
 impl Remedy {
     /// A remedy that has no commands yet.
-    pub fn new(advice: impl Into<String>) -> Remedy {
+    pub fn new(advice: impl Into<Message>) -> Remedy {
+        let Message { text, mentions } = advice.into();
         Remedy {
-            advice: advice.into(),
+            advice: text,
+            mentions,
             commands: Vec::new(),
         }
     }
