@@ -3,6 +3,7 @@
 //! The holder signs the token itself. It only identifies the key; the key's grants at the time of each
 //! request decide what it reads.
 
+use causes::Command;
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::crypto::jws::{base64url, base64url_decode};
 use ledger::{ClusterId, PublicKey, Signature, Timestamp};
@@ -78,7 +79,8 @@ fn timestamp(seconds: &Number) -> Timestamp {
 pub enum TokenError {
     /// The text isn't a reader token.
     #[error(
-        "the token is malformed: expected an EdDSA JWT of type {TYPE} with aud, sub and exp and without crit, as `gridseal token` prints it"
+        "the token is malformed: expected an EdDSA JWT of type {TYPE} with aud, sub and exp and without crit, as `{}` prints it",
+        TokenError::remedy()
     )]
     Malformed,
     /// The token wasn't signed by its key, or was altered.
@@ -88,7 +90,7 @@ pub enum TokenError {
     #[error("the token is for another cluster")]
     ForeignCluster,
     /// The token has expired.
-    #[error("the token has expired; make a new one with `gridseal token`")]
+    #[error("the token has expired; make a new one with `{}`", TokenError::remedy())]
     Expired,
     /// The token would be valid for too long.
     #[error(
@@ -98,6 +100,23 @@ pub enum TokenError {
     /// The token's `nbf` is in the future.
     #[error("the token is not valid yet: its nbf is more than a minute after the ledger's time")]
     NotYetValid,
+}
+
+impl TokenError {
+    /// The command that makes a valid token.
+    #[doc(hidden)]
+    pub fn remedy() -> Command {
+        Command::new("token")
+    }
+
+    /// The commands that its message mentions.
+    #[doc(hidden)]
+    pub fn mentions(&self) -> Vec<Command> {
+        match self {
+            TokenError::Malformed | TokenError::Expired => vec![TokenError::remedy()],
+            _ => Vec::new(),
+        }
+    }
 }
 
 /// Signs a token that is valid until `expires`, rounded down to a second.

@@ -2,8 +2,10 @@
 
 use std::sync::OnceLock;
 
+use causes::Command;
 use hyper::body::Bytes;
 use protocol::id_text::quoted_id;
+use serde::Deserialize as _;
 use serde_json::Value;
 
 use crate::Error;
@@ -107,6 +109,15 @@ impl ApiResponse {
         self.body["error"]["message"].as_str().unwrap_or_default()
     }
 
+    /// The refusal's message for the terminal, with its commands as they can be pasted. A node of 0.12.0 lists
+    /// no commands, so its message stays as it is.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn printed_message(&self) -> String {
+        let mentions = Vec::<Command>::deserialize(&self.body["error"]["mentions"]);
+        causes::complete(self.message(), &mentions.unwrap_or_default())
+    }
+
     /// The refusal's code, or "" if there is none.
     #[must_use]
     pub fn code(&self) -> &str {
@@ -122,7 +133,7 @@ impl ApiResponse {
         // A proxy's message may be a whole web page. That of a redirect is our own.
         let is_ours = self.now.is_some() || self.code() == "redirect";
         if is_ours && !self.message().is_empty() {
-            format!("{refusal}: {}", self.message())
+            format!("{refusal}: {}", self.printed_message())
         } else {
             refusal
         }
@@ -139,8 +150,10 @@ impl ApiResponse {
                 format!(". Without them it applies from epoch {epoch} on, after the notice of the contracts that it touches")
             });
             format!(
-                "signed, but not in effect: it waits for {}, who sign with `gridseal approve {digest} --key FILE`{}",
-                missing_in_words(&self.body["missing"]), otherwise.unwrap_or_default()
+                "signed, but not in effect: it waits for {}, who sign with `{}`{}",
+                missing_in_words(&self.body["missing"]),
+                Command::new("approve").operand(digest).option("key", "FILE").printed(),
+                otherwise.unwrap_or_default()
             )
         })
     }
@@ -162,10 +175,10 @@ impl ApiResponse {
         }
 
         let reworded = REWORDING.get().and_then(|reword| reword(&self));
-        let message = match reworded.as_deref().unwrap_or(self.message()) {
-            "" => "no reason given",
-            message => message,
-        };
+        let mut message = reworded.unwrap_or_else(|| self.printed_message());
+        if message.is_empty() {
+            message += "no reason given";
+        }
         let text = format!(
             "{what}: {} {}: {message} ({})",
             self.status,

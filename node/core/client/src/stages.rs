@@ -95,7 +95,7 @@ impl Client {
             // A refusal would claim that nothing was booked.
             let why = match result {
                 Ok((node, response)) if response.is_ok() => return Ok((node, response)),
-                Ok((node, response)) => ApiResponse::of(response, self.address(node)).message().to_owned(),
+                Ok((node, response)) => ApiResponse::of(response, self.address(node)).printed_message(),
                 Err(error) => error.to_string(),
             };
             Err(Error::NoAnswer(format!(

@@ -2,6 +2,7 @@
 //!
 //! The times are in UTC and say so. They therefore mean the same with any `--zone`, and when clocks change.
 
+use causes::Command;
 use jiff::Timestamp;
 
 /// The value of `--at`, `--from` or a parameter of `call` that names this epoch.
@@ -30,6 +31,14 @@ pub fn last_moment(last: u64, epoch_ms: u64) -> String {
 /// The options that name the epochs from `first` to `last`.
 pub fn period_options(first: u64, last: u64, epoch_ms: u64) -> String {
     format!("--from {} --to {}", start(first, epoch_ms), end(last, epoch_ms))
+}
+
+/// The command that seals the epochs from `first` to `last`.
+#[doc(hidden)]
+pub fn seal_command(first: u64, last: u64, epoch_ms: u64) -> Command {
+    Command::new("seal")
+        .option("from", start(first, epoch_ms))
+        .option("to", end(last, epoch_ms))
 }
 
 /// `None` after the year 9999, or if the length of an epoch is 0, which stands for an unknown one.

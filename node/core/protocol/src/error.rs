@@ -1,5 +1,6 @@
 //! The body of an error response.
 
+use causes::Command;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -25,6 +26,10 @@ pub struct ErrorDetail {
     pub code: String,
     /// The explanation, for people.
     pub message: String,
+    /// The commands in `message`, each as its arguments after `gridseal`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<Vec<String>>")]
+    pub mentions: Vec<Command>,
     /// The parameter at fault, such as `epoch` or `[3].meterId`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub field: Option<String>,
@@ -52,6 +57,7 @@ impl ErrorDetail {
         ErrorDetail {
             code: code.to_owned(),
             message,
+            mentions: Vec::new(),
             field: take("field"),
             got: take("got"),
             expected: take("expected"),

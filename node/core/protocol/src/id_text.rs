@@ -3,7 +3,7 @@
 
 use std::fmt::{Display, Write as _};
 
-use formatting::{shell_word, shell_words};
+
 
 /// Characters that have no appearance and no use in a name: zero-width spaces, fillers, and marks of the
 /// writing direction.
@@ -30,7 +30,7 @@ pub fn is_shaping(c: char) -> bool {
 /// An id in backticks. Anything but letters, digits and plain punctuation is escaped, and several spaces are
 /// shown as `␣`.
 ///
-/// So is a space after `gridseal`, or the id would be taken for a printed command and completed.
+/// So is a space after `gridseal`, or the id could be taken for one of the commands in a message.
 pub fn quoted_id(id: impl Display) -> String {
     let id = id.to_string();
     let marks_spaces = id.matches(' ').count() > 1 || id.contains("gridseal ");
@@ -47,29 +47,6 @@ pub fn quoted_id(id: impl Display) -> String {
         }
     }
     quoted + "`"
-}
-
-/// An option with its value, for a printed command.
-#[doc(hidden)]
-pub fn shell_option(name: &str, value: &str) -> String {
-    // After a space, a value with a leading hyphen would be read as another option.
-    let separator = if value.starts_with('-') { '=' } else { ' ' };
-    format!("--{name}{separator}{}", shell_word(value))
-}
-
-/// A command to print. Its `operands` are users' text, such as ids, and its `options` are already quoted.
-#[doc(hidden)]
-pub fn command_line(subcommand: &str, operands: &[&str], options: &str) -> String {
-    let quoted = shell_words(operands);
-
-    // Another party may have chosen an id that looks like an option.
-    let mut parts = if operands.iter().any(|operand| operand.starts_with('-')) {
-        vec!["gridseal", subcommand, options, "--", &quoted]
-    } else {
-        vec!["gridseal", subcommand, &quoted, options]
-    };
-    parts.retain(|part| !part.is_empty());
-    parts.join(" ")
 }
 
 #[cfg(test)]

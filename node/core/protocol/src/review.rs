@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use formatting::shell_word;
+use causes::{Command, Message, message};
 use ledger::ContractId;
 
 use crate::id_text::quoted_id;
@@ -13,14 +13,16 @@ use crate::response::books::contract::Contract;
 use crate::response::books::ppa::{Ppa, Version};
 
 /// The warning for a new contract whose `valid_until` is the time at which an epoch begins.
-pub fn boundary_note(id: &str, valid_until: &str, epoch_ms: i64) -> Option<String> {
+pub fn boundary_note(id: &str, valid_until: &str, epoch_ms: i64) -> Option<Message> {
     let epoch = epochs::beginning_at(valid_until, epoch_ms)?;
-    Some(format!(
+    let cancel = Command::new("call contract.cancel")
+        .parameter("contractId", id)
+        .parameter("valid_from", valid_until);
+    Some(message!(
         "`valid_until` includes the whole epoch that begins at that time, so {} also delivers in epoch {epoch}. To end it at that time, \
-         run `gridseal call contract.cancel contractId={} valid_from={}`",
-        quoted_id(id),
-        shell_word(id),
-        shell_word(valid_until)
+         run `{cancel}`",
+        quoted_id(id);
+        cancel = cancel
     ))
 }
 
@@ -55,7 +57,7 @@ impl SentContracts {
     }
 
     /// The warning for a PPA that was sent with a price and an energy which none of its versions has.
-    pub fn terms_note(&self, ppa: &Ppa) -> Option<String> {
+    pub fn terms_note(&self, ppa: &Ppa) -> Option<Message> {
         let sent = ppa
             .versions
             .iter()
@@ -64,14 +66,15 @@ impl SentContracts {
             return None;
         }
 
-        Some(format!(
-            "a merit order ignores `price` and `energy`, so {} keeps its own. `contract.replace` (`gridseal ppa change`) sets new ones",
-            quoted_id(ppa.id())
+        Some(message!(
+            "a merit order ignores `price` and `energy`, so {} keeps its own. `contract.replace` (`{change}`) sets new ones",
+            quoted_id(ppa.id());
+            change = Command::new("ppa change")
         ))
     }
 
     /// The warning for a contract of the new order that was sent with another status.
-    pub fn status_note(&self, contract: &Contract) -> Option<String> {
+    pub fn status_note(&self, contract: &Contract) -> Option<Message> {
         let id = &contract.fields.id;
         let status = &contract.fields.status;
         let mut ids = std::iter::once(id).chain(&contract.version_id);
@@ -82,11 +85,14 @@ impl SentContracts {
             "cancelled" => "cancel",
             _ => "suspend",
         };
-        Some(format!(
-            "a merit order ignores `status`, so {} stays {status}. To change that, run `gridseal call contract.{action} contractId={} \
-             valid_from=EPOCH`",
-            quoted_id(id),
-            shell_word(id)
+        let change = Command::new("call")
+            .operand(format_args!("contract.{action}"))
+            .parameter("contractId", id)
+            .parameter("valid_from", "EPOCH");
+        Some(message!(
+            "a merit order ignores `status`, so {} stays {status}. To change that, run `{change}`",
+            quoted_id(id);
+            change = change
         ))
     }
 }

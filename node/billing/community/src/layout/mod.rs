@@ -11,6 +11,7 @@ mod plan;
 mod reader;
 mod wanted;
 
+use causes::Command;
 use ledger::{Action, Ledger};
 
 use crate::error::Error;
@@ -34,8 +35,14 @@ pub fn check(ledger: &Ledger, ids: &Ids, terms: &Terms) -> Result<(), Error> {
         Ok(())
     } else {
         Err(Error::Layout(format!(
-            "the meters and contracts of `{}` don't match its recorded terms; run `gridseal community apply` to complete them",
-            ids.name()
+            "the meters and contracts of `{}` don't match its recorded terms; run `{}` to complete them",
+            ids.name(),
+            remedy()
         )))
     }
+}
+
+/// The command that enters a community's terms in the ledger, which an error of [`check`] advises.
+pub fn remedy() -> Command {
+    Command::new("community apply")
 }

@@ -13,4 +13,5 @@ pub mod generation;
 pub(crate) mod genesis;
 pub mod outcome;
 pub(crate) mod refusal;
+mod remedies;
 pub mod voters;

@@ -1,7 +1,9 @@
 //! Refusals: the reasons for which an action is rejected, one variant each. A refused action changes nothing.
 
+use causes::Command;
 use formatting::list;
 
+use super::remedies;
 use crate::base::canonical::canonical_enum;
 use crate::base::id::NodeId;
 use crate::base::units::{Epoch, Timestamp, Wh};
@@ -274,7 +276,8 @@ pub enum Refusal {
     UnknownGrant { role: Role, scope: Scope },
     /// The key to be replaced has no rights.
     #[error(
-        "the key is no admin or gateway and has no grant; a node's key is replaced with `gridseal member key`"
+        "the key is no admin or gateway and has no grant; a node's key is replaced with `{}`",
+        remedies::replace_node_key()
     )]
     UnknownKey {},
     /// Nobody would be left to administer the cluster.
@@ -346,12 +349,14 @@ pub enum Refusal {
     BeyondHorizon { epoch: Epoch, last: Epoch },
     /// The action doesn't fit into its author's memory budget.
     #[error(
-        "this needs {needed} bytes of the key's memory budget, of which {used} of {budget} are in use (see `access.limits`). Seal its open epochs (`gridseal seal`, or import with --seal), send less at once, or have the admins raise `memory_bytes` with `access.setLimits`"
+        "this needs {needed} bytes of the key's memory budget, of which {used} of {budget} are in use (see `access.limits`). Seal its open epochs (`{}`, or import with --seal), send less at once, or have the admins raise `memory_bytes` with `access.setLimits`",
+        remedies::seal()
     )]
     OverBudget { used: u64, needed: u64, budget: u64 },
     /// The action will fit once the nodes have sealed the epochs that are due.
     #[error(
-        "this needs {needed} bytes of the key's memory budget, of which {used} of {budget} are in use until the nodes have sealed its epochs; retry shortly. If this persists, look for held assets in `gridseal status`, or have the admins raise `memory_bytes` with `access.setLimits`"
+        "this needs {needed} bytes of the key's memory budget, of which {used} of {budget} are in use until the nodes have sealed its epochs; retry shortly. If this persists, look for held assets in `{}`, or have the admins raise `memory_bytes` with `access.setLimits`",
+        remedies::status()
     )]
     AwaitingSeals { used: u64, needed: u64, budget: u64 },
     /// The signer's budget for outcomes is used up.
@@ -369,8 +374,8 @@ pub enum Refusal {
     Market { refusal: MarketRefusal },
     /// A reading spans epochs with marked totals of its direction.
     #[error(
-        "`{meter}` already has imported or forwarded totals from epoch {first} to {last}, which this reading would bill again. To continue from this reading, run `gridseal call metering.exchange meterId={} time={time} reading={reading}`. That books nothing, so import any time before it that has no totals",
-        formatting::shell_word(meter.as_str())
+        "`{meter}` already has imported or forwarded totals from epoch {first} to {last}, which this reading would bill again. To continue from this reading, run `{}`. That books nothing, so import any time before it that has no totals",
+        remedies::continue_from(meter, *time, *reading)
     )]
     CoveredByTotals {
         meter: AssetId,
@@ -382,8 +387,8 @@ pub enum Refusal {
     },
     /// A marked total is for an epoch that readings of its direction have booked.
     #[error(
-        "register readings (`metering.updateReading`) have already booked epoch {epoch} of `{meter}`, so this total would bill the same energy again. To replace them, import with `--replace-label {label}`, or first run `gridseal call balancing.setSettlement meterId={} epoch={epoch} label={label} drawn=0 flow={flow}`, for each epoch that the reading was spread over",
-        formatting::shell_word(meter.as_str())
+        "register readings (`metering.updateReading`) have already booked epoch {epoch} of `{meter}`, so this total would bill the same energy again. To replace them, import with `--replace-label {label}`, or first run `{}`, for each epoch that the reading was spread over",
+        remedies::clear_readings(meter, *epoch, label, *flow)
     )]
     CoveredByReadings {
         meter: AssetId,
@@ -393,7 +398,9 @@ pub enum Refusal {
     },
     /// A marked total is for the rest of a reading of which only some stages are booked.
     #[error(
-        "a register reading of `{meter}` is only partly booked, and its rest may include epoch {epoch}. Send it again with `gridseal call metering.updateReading`, or give it up with `gridseal call metering.exchange`"
+        "a register reading of `{meter}` is only partly booked, and its rest may include epoch {epoch}. Send it again with `{}`, or give it up with `{}`",
+        remedies::update_reading(),
+        remedies::exchange()
     )]
     ReadingUnfinished { meter: AssetId, epoch: Epoch },
     /// A replacement names a version that is no longer the most recently created one.
@@ -521,6 +528,20 @@ canonical_enum!(Refusal {
 });
 
 impl Refusal {
+    /// The commands that its message mentions.
+    pub fn mentions(&self) -> Vec<Command> {
+        match self {
+            Refusal::UnknownKey {} => vec![remedies::replace_node_key()],
+            Refusal::OverBudget { .. } => vec![remedies::seal()],
+            Refusal::AwaitingSeals { .. } => vec![remedies::status()],
+            Refusal::CoveredByTotals { meter, time, reading, .. } => vec![remedies::continue_from(meter, *time, *reading)],
+            Refusal::CoveredByReadings { meter, epoch, label, flow } => vec![remedies::clear_readings(meter, *epoch, label, *flow)],
+            Refusal::ReadingUnfinished { .. } => vec![remedies::update_reading(), remedies::exchange()],
+            Refusal::InBatch { refusal, .. } => refusal.mentions(),
+            _ => Vec::new(),
+        }
+    }
+
     /// The error code used in the specification and the API.
     pub fn code(&self) -> &'static str {
         match self {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use causes::Command;
 use formatting::{counted, decimal};
 use ledger::Envelope;
 use ledger::crypto::jws::base64url;
@@ -296,6 +297,13 @@ impl Bill {
             .as_ref()
             .is_some_and(|corrections| !corrections.earlier_confirmed)
     }
+}
+
+/// The commands in [`Bill::why_no_amount`], in [`Bill::warning`] and in the errors of a verification. Documents
+/// have those words too, so they are spelled out and never change.
+#[doc(hidden)]
+pub fn mentions() -> Vec<Command> {
+    vec![Command::new("community bill"), Command::new("member endorse")]
 }
 
 /// The message for a block whose signers aren't trusted.

@@ -163,7 +163,7 @@ impl Replay {
     pub fn finish(self, claimed: &[(u64, Digest)]) -> Result<Report, AuditError> {
         self.check_claims(claimed)?;
         super::runs::check(&self.ledger, &self.spill).map_err(|error| match error {
-            RunError::CannotBill(what) => AuditError::Mismatch(what),
+            RunError::CannotBill(what) => AuditError::Mismatch(what.printed()),
             other => io::Error::other(other).into(),
         })?;
         Ok(Report {

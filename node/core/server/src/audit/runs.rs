@@ -2,6 +2,7 @@
 
 use std::ops::Deref;
 
+use causes::message;
 use futures::FutureExt as _;
 use ledger::{Epoch, Ledger};
 
@@ -40,9 +41,10 @@ pub(super) fn check(ledger: &Ledger, spill: &Spill) -> Result<(), RunError> {
             computed
                 .expect("reading a replay never waits")
                 .map_err(|error| match error {
-                    RunError::CannotBill(why) => RunError::CannotBill(format!(
+                    RunError::CannotBill(why) => RunError::CannotBill(message!(
                         "log entry {} records billing run {} of `{asset}`, but {why}",
-                        recorded.when.index, recorded.run.number
+                        recorded.when.index, recorded.run.number;
+                        why = why
                     )),
                     other => other,
                 })?;

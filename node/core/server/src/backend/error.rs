@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use causes::Command;
 use ledger::NodeId;
 use raft::AttachmentError;
 use serde::{Deserialize, Serialize};
@@ -152,7 +153,8 @@ pub enum ChangeRefusal {
     /// Adding the node would revoke a member's key.
     #[error(
         "node {node} is already a member, with another key; give a new node an id that was never used, or replace this node's key with \
-         `gridseal member key`"
+         `{}`",
+        member("key")
     )]
     NodeExists {
         /// The id of the existing member.
@@ -160,7 +162,9 @@ pub enum ChangeRefusal {
     },
     /// There is no such member.
     #[error(
-        "there is no node {node}; `gridseal member list` shows the members, and `gridseal member add` adds one"
+        "there is no node {node}; `{}` shows the members, and `{}` adds one",
+        member("list"),
+        member("add")
     )]
     UnknownNode {
         /// The unknown node id.
@@ -183,4 +187,19 @@ pub enum ChangeRefusal {
         /// Why each of them couldn't.
         reasons: String,
     },
+}
+
+impl ChangeRefusal {
+    /// The commands that its message mentions.
+    pub(crate) fn mentions(&self) -> Vec<Command> {
+        match self {
+            ChangeRefusal::NodeExists { .. } => vec![member("key")],
+            ChangeRefusal::UnknownNode { .. } => vec![member("list"), member("add")],
+            _ => Vec::new(),
+        }
+    }
+}
+
+fn member(subcommand: &str) -> Command {
+    Command::new("member").operand(subcommand)
 }

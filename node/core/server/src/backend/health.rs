@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::Message;
 use config::{Sealing, Timing};
 use ledger::{Epoch, Ledger, NodeId, PublicKey};
 use protocol::response::node::certificate::AwaitedCertificate;
@@ -100,7 +101,7 @@ pub(crate) struct Stalls {
     /// An epoch that is overdue for its automatic seal.
     pub(crate) overdue_epoch: Option<Epoch>,
     /// On the leader: why the blocks of former voters can't be certified.
-    pub(crate) certification: Option<String>,
+    pub(crate) certification: Option<Message>,
 }
 
 /// The node data registered in a ledger.

@@ -18,6 +18,7 @@ pub(crate) mod waiters;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use causes::Message;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use ledger::log::generation::Lineage;
@@ -199,7 +200,7 @@ pub trait Backend: Send + Sync + 'static {
     }
 
     /// Messages for the operator; the node keeps working.
-    fn notices(&self) -> Vec<String> {
+    fn notices(&self) -> Vec<Message> {
         Vec::new()
     }
 

@@ -9,6 +9,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::{Command, Message, message};
 use config::identity;
 use ed25519_dalek::{Signer as _, SigningKey};
 use futures::stream::{FuturesUnordered, StreamExt as _};
@@ -203,7 +204,7 @@ impl Task<'_> {
 
     /// Records what a due snapshot is waiting for, or that none is waiting. Some waiting is normal, so the
     /// operator sees the problem only after [`REPORT_AFTER`].
-    fn report(&mut self, problem: Option<String>) {
+    fn report(&mut self, problem: Option<Message>) {
         let is_stalled = if problem.is_some() {
             self.waiting_since.get_or_insert_with(Instant::now).elapsed() >= REPORT_AFTER
         } else {
@@ -216,7 +217,7 @@ impl Task<'_> {
     }
 
     /// Asks the leader for a checkpoint if a snapshot is due, and returns what that is waiting for.
-    async fn ask_for_checkpoint(&mut self) -> Option<String> {
+    async fn ask_for_checkpoint(&mut self) -> Option<Message> {
         let Local {
             node,
             ledger,
@@ -230,7 +231,7 @@ impl Task<'_> {
             if let Err(error) = add_digests(ledger, kept, &self.certifier.attachments).await {
                 return Some(format!(
                     "a file from before rules {RULES} can't be hashed: {error}"
-                ));
+).into());
             }
             self.has_digests = true;
         }
@@ -246,10 +247,10 @@ impl Task<'_> {
             return None;
         }
         if self.has_diverged {
-            return Some("its state differs from the certified one; replace the node".to_owned());
+            return Some("its state differs from the certified one; replace the node".into());
         }
         let Some(leader) = raft.leader else {
-            return Some("there is no leader to log a checkpoint".to_owned());
+            return Some("there is no leader to log a checkpoint".into());
         };
 
         if leader == *node {
@@ -257,8 +258,9 @@ impl Task<'_> {
         } else {
             drop(ask(self.replica, leader, Request::Checkpoint(first_unfinished)).await);
         }
-        Some(format!(
-            "no checkpoint has arrived from the leader, node {leader}. If a majority responds and this node is not behind, choose another with `gridseal member lead`"
+        Some(message!(
+            "no checkpoint has arrived from the leader, node {leader}. If a majority responds and this node is not behind, choose another with `{lead}`";
+            lead = Command::new("member lead")
         ))
     }
 
@@ -361,8 +363,9 @@ impl Task<'_> {
                 (ledger.links().endorsements, ledger.voters() != context.voters())
             };
             let problem = if !anchor.trusts(context, &endorsements) {
-                format!(
-                    "the voters {voters:?} are not endorsed. If they are the right ones, an admin runs `gridseal member endorse`"
+                message!(
+                    "the voters {voters:?} are not endorsed. If they are the right ones, an admin runs `{endorse}`";
+                    endorse = Command::new("member endorse")
                 )
             } else if !tally.has_majority() {
                 let missing: Vec<String> = voters
@@ -373,9 +376,9 @@ impl Task<'_> {
                 format!(
                     "no majority has signed checkpoint {index}. Check that these nodes run without an alarm and with their registered keys: {}",
                     missing.join(", ")
-                )
-            } else {
-                return Some(tally.certificate(endorsements));
+).into()
+} else {
+return Some(tally.certificate(endorsements));
             };
 
             // Former voters may never answer, and a newer checkpoint shouldn't wait for this one. In both

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use causes::{Command, Message, message};
 use ledger::query::trust::Trust;
 use ledger::{Body, Entry, Ledger, Timestamp};
 use raft::Role;
@@ -14,15 +15,25 @@ use crate::gateway::Gateway;
 const EVERY: Duration = Duration::from_millis(500);
 
 /// Why an empty block must wait.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, PartialEq, Eq)]
 enum Obstacle {
-    #[error("the change of voters isn't complete; it needs a responding majority of the new voters")]
     Changing,
     /// A certificate of these voters would not verify against the genesis.
-    #[error(
-        "the new voters lack an endorsement; if they are the right ones, the admins run `gridseal member endorse`"
-    )]
     Unendorsed,
+}
+
+impl Obstacle {
+    fn message(&self) -> Message {
+        match self {
+            Obstacle::Changing => {
+                "the change of voters isn't complete; it needs a responding majority of the new voters".into()
+            }
+            Obstacle::Unendorsed => message!(
+                "the new voters lack an endorsement; if they are the right ones, the admins run `{endorse}`";
+                endorse = Command::new("member endorse")
+            ),
+        }
+    }
 }
 
 /// Runs for the life of the node.
@@ -32,7 +43,7 @@ pub(crate) async fn run(gateway: Gateway) {
         tokio::time::sleep(EVERY).await;
         let verdict = verdict(&gateway, &mut seen).await;
         let obstacle = verdict.as_ref().and_then(|verdict| verdict.as_ref().err());
-        gateway.stalls().certification = obstacle.map(Obstacle::to_string);
+        gateway.stalls().certification = obstacle.map(Obstacle::message);
         if verdict == Some(Ok(())) {
             let at = Timestamp::ZERO;
             let body = Body::EmptyBlock {};

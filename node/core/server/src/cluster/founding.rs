@@ -16,6 +16,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::{Command, Message, message};
 use config::identity::PERMIT;
 use futures::future::join_all;
 use ledger::NodeId;
@@ -35,19 +36,29 @@ const RETRY: Duration = Duration::from_millis(20);
 const NO_PERMIT: &str = "no permit";
 
 /// The recovery instructions for a node that has lost its disk.
-pub(crate) fn lost_disk_remedy(node: NodeId) -> String {
-    format!(
+pub(crate) fn lost_disk_remedy(node: NodeId) -> Message {
+    message!(
         "If the disk was only moved or unmounted, put it back. If the other nodes have a leader or can elect one, replace this node: \
-         `gridseal member remove --id {node}`, then `gridseal member add` with a new id. Only if a majority has lost its data, run \
-         `gridseal recover`"
+         `{remove}`, then `{add}` with a new id. Only if a majority has lost its data, run \
+         `{recover}`";
+        remove = Command::new("member remove").option("id", node),
+        add = Command::new("member add"),
+        recover = Command::new("recover")
     )
 }
 
-fn no_permit(node: NodeId) -> String {
-    format!(
+/// The commands that the reason for a node's stop or failed start may have. That reason is plain text, because
+/// `raft` gives some, and knows nothing of commands.
+pub fn commands_of_stop(node: NodeId) -> Vec<Command> {
+    lost_disk_remedy(node).mentioning(&Command::new("member")).mentions
+}
+
+fn no_permit(node: NodeId) -> Message {
+    message!(
         "node {node} has no data and no permit to found the cluster, so it waits for the other nodes' leader. If the cluster has run \
-         before and a majority has lost its data, stop all nodes and run `gridseal recover`. Only if it has never run, start the \
-         founders with --accept new-cluster"
+         before and a majority has lost its data, stop all nodes and run `{recover}`. Only if it has never run, start the \
+         founders with --accept new-cluster";
+        recover = Command::new("recover")
     )
 }
 
@@ -140,7 +151,7 @@ impl FoundingGuard {
         if self.is_new && self.may_only_join {
             founders = None;
             let me = self.replica.status().id;
-            self.notices.set(NO_PERMIT, Some(no_permit(me)));
+            self.notices.advise(NO_PERMIT, Some(no_permit(me)));
         }
 
         let mut awaits_entry = self.record.is_some() || self.may_only_join;
@@ -222,21 +233,21 @@ impl FoundingGuard {
                      node-{me}/disk away"
                 ));
             };
-            let reason = format!(
-                "node {peer} knows node {me} with another disk, so node {me} has lost its data. {}",
-                lost_disk_remedy(me)
+            let reason = message!(
+                "node {peer} knows node {me} with another disk, so node {me} has lost its data. {remedy}";
+                remedy = lost_disk_remedy(me)
             );
             // Only a node with an empty log stops, because a single faulty peer must not be able to stop a
             // working node.
             if self.is_new {
                 if let Some(record) = &self.record {
                     record.write(*known).await;
-                }
-                return Some(reason);
+}
+return Some(reason.text);
             }
             notice = Some(reason);
         }
-        self.notices.set("lost disk", notice);
+        self.notices.advise("lost disk", notice);
         None
     }
 }

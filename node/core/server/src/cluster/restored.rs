@@ -11,6 +11,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::{Command, Message, message};
 use raft::offline::Image;
 use raft::{Disk, Quarantine, Replica};
 use tokio::time::Instant;
@@ -39,9 +40,9 @@ pub enum State {
 impl State {
     fn path(self) -> String {
         match self {
-            State::Quarantined => format!("{DIR}/quarantined"),
+            State::Quarantined => message!("{DIR}/quarantined"),
             State::Restoring => format!("{DIR}/restoring"),
-            State::Joined => format!("{DIR}/joined"),
+            State::Joined => message!("{DIR}/joined"),
         }
     }
 
@@ -57,17 +58,19 @@ impl State {
         }
     }
 
-    fn notice(self, node: u64, advice: &str) -> String {
+    fn notice(self, node: u64, advice: &Message) -> Message {
         let mark = format!("node-{node}/disk/{DIR} in its data directory");
         match self {
             State::Quarantined => format!(
                 "node {node} was started from a copy of its data, and doesn't vote until the other nodes have a leader without it. \
-                 To end the wait, delete {mark}, but only if the copy was taken after the old node had stopped for good{advice}"
+                 To end the wait, delete {mark}, but only if the copy was taken after the old node had stopped for good{advice}";
+                advice = advice
             ),
             State::Restoring | State::Joined => format!(
                 "node {node} was started from a copy of its data. If a majority was restored that way, what was sealed after the copy \
-                 can be certified again with other figures: stop all nodes and run `gridseal recover`, which starts a new generation. \
-                 If nothing was lost, delete {mark} to dismiss this notice"
+                 can be certified again with other figures: stop all nodes and run `{recover}`, which starts a new generation. \
+                 If nothing was lost, delete {mark} to dismiss this notice";
+                recover = Command::new("recover")
             ),
         }
     }
@@ -123,12 +126,15 @@ pub(crate) async fn shared_up_to(disk: &dyn Disk) -> io::Result<u64> {
 
 /// The sentences to append to the notice of a node that waits for a leader. Empty if it has one, or hasn't
 /// had the time to find one.
-fn recovery_advice(replica: &Replica, started: Instant) -> &'static str {
+fn recovery_advice(replica: &Replica, started: Instant) -> Message {
     if replica.live_leader().is_some() || started.elapsed() < replica.timing().append {
-        return "";
+        return Message::default();
     }
-    ". Only if nothing else ends the wait, because a majority is lost for good or runs on older copies, or the others all only dial \
-     out, stop all nodes and run `gridseal recover`"
+    message!(
+        ". Only if nothing else ends the wait, because a majority is lost for good or runs on older copies, or the others all only dial \
+         out, stop all nodes and run `{recover}`";
+        recover = Command::new("recover")
+    )
 }
 
 /// Keeps the mark and the notice up to date, until the mark is deleted.
@@ -137,7 +143,7 @@ pub(crate) async fn run(disk: Arc<dyn Disk>, replica: Replica, notices: Notices,
     let started = Instant::now();
     while replica.fault().borrow().is_none() && replica.status().role != raft::Role::Stopped {
         match advance(&*disk, &replica).await {
-            Ok(Some(state)) => notices.set(DIR, Some(state.notice(node, recovery_advice(&replica, started)))),
+            Ok(Some(state)) => notices.advise(DIR, Some(state.notice(node, &recovery_advice(&replica, started)))),
             Ok(None) => {
                 replica.end_quarantine();
                 events.set_rollback(None);
@@ -157,12 +163,12 @@ pub(crate) async fn report_loss(replica: Replica, notices: Notices) {
     while let Some(loss) = replica.data_loss()
         && replica.status().role != raft::Role::Stopped
     {
-        let notice = format!(
+        let notice = message!(
             "node {node} has lost data ({loss}), and doesn't vote until it has caught up with a leader that has a majority without \
-             it{}",
-            recovery_advice(&replica, started)
+             it{advice}";
+            advice = recovery_advice(&replica, started)
         );
-        notices.set(TOPIC, Some(notice));
+        notices.advise(TOPIC, Some(notice));
         tokio::time::sleep(EVERY).await;
     }
     notices.set(TOPIC, None);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use causes::{Accepted, Report};
+use causes::{Accepted, Message, Report};
 use community::layout::{self, Reader};
 use community::{Billed, Head, Month, MonthRun, Quantities, RunResult, Stored as _};
 use ledger::model::record::Run;
@@ -88,7 +88,7 @@ pub(crate) async fn compute(
         return Err(before_start(&terms, month));
     }
     if period.start > now {
-        return Err(RunError::CannotBill(format!("{month} has not begun")));
+        return Err(RunError::CannotBill(format!("{month} has not begun").into()));
     }
     progress
         .of
@@ -115,7 +115,9 @@ pub(crate) async fn compute(
     let mut unsealed = BTreeSet::new();
     if is_new {
         let newest = community.newest_terms()?;
-        layout::check(&history.ledger(), &community.ids, &newest)?;
+        layout::check(&history.ledger(), &community.ids, &newest).map_err(|error| {
+            RunError::CannotBill(Message::from(error.to_string()).mentioning(&layout::remedy()))
+        })?;
         for month in billed_months.iter().chain([&month]) {
             let Range { start, end } = terms.epochs(*month);
             unsealed.extend(own.unsealed(history, start..end.min(now)).await?);
@@ -264,7 +266,7 @@ pub(crate) async fn compute(
     if !is_new && invoices.as_ref().ok().map(|invoices| invoices.run.digest()) != query.recorded {
         return Err(RunError::CannotBill(format!(
             "the statements and terms of {month} don't give the recorded run"
-        )));
+        ).into()));
     }
     Ok(Computed {
         number,

@@ -1,6 +1,6 @@
 //! Decodes a community's records: the terms and prices of a month, and what its runs have billed.
 
-use causes::Accepted;
+use causes::{Accepted, Message, message};
 use community::layout::Ids;
 use community::{Billed, Month, Series, SeriesSet, Stored as _, Terms};
 use ledger::model::record::{Document, Run, Signatures};
@@ -15,7 +15,7 @@ const TERMS: &str = "terms";
 pub enum RunError {
     /// The records or the sealed quantities don't allow it.
     #[error("{0}")]
-    CannotBill(String),
+    CannotBill(Message),
     /// This node can't read an archive file.
     #[error("{0}")]
     Damaged(String),
@@ -26,7 +26,7 @@ pub enum RunError {
 
 impl From<community::Error> for RunError {
     fn from(error: community::Error) -> RunError {
-        RunError::CannotBill(error.to_string())
+        RunError::CannotBill(error.to_string().into())
     }
 }
 
@@ -112,7 +112,7 @@ impl Summary {
             RunError::CannotBill(format!(
                 "billing run {} has a format that this build can't read; upgrade it",
                 run.number
-            ))
+            ).into())
         })
     }
 }
@@ -245,7 +245,7 @@ pub(super) fn before_start(terms: &Terms, month: Month) -> RunError {
     let start = terms.calendar.date(terms.start);
     RunError::CannotBill(format!(
         "the community has no terms for {month}: it starts on {start}"
-    ))
+    ).into())
 }
 
 fn decode_terms(document: &Document) -> Result<Terms, RunError> {
@@ -255,7 +255,8 @@ fn decode_terms(document: &Document) -> Result<Terms, RunError> {
 }
 
 fn no_terms(asset: &AssetId) -> RunError {
-    RunError::CannotBill(format!(
-        "`{asset}` has no terms; record them with `gridseal community apply`"
+    RunError::CannotBill(message!(
+        "`{asset}` has no terms; record them with `{apply}`";
+        apply = community::layout::remedy()
     ))
 }

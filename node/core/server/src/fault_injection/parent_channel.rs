@@ -5,6 +5,7 @@ use std::os::fd::AsFd as _;
 use std::os::unix::net::UnixStream as Blocking;
 use std::sync::Arc;
 
+use causes::{Command, Message, message};
 use ledger::NodeId;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
@@ -44,7 +45,9 @@ pub enum ParentMessage {
     Stopping(Vec<NodeId>),
 }
 
-const GONE: &str = "`gridseal up` has ended";
+fn gone() -> Message {
+    message!("`{up}` has ended"; up = Command::new("up"))
+}
 
 /// The channel to this node's parent process.
 #[derive(Clone, Debug)]
@@ -116,18 +119,18 @@ impl ParentChannel {
     }
 
     /// Sends a request to the parent and returns the faults that are active afterwards.
-    pub(crate) async fn ask(&self, request: ParentRequest) -> Result<FaultState, String> {
-        match self.exchange(request).await {
-            Some(ParentMessage::Answer(answer)) => answer,
-            _ => Err(GONE.to_owned()),
+    pub(crate) async fn ask(&self, request: ParentRequest) -> Result<FaultState, Message> {
+ match self.exchange(request).await {
+            Some(ParentMessage::Answer(answer)) => Ok(answer?),
+            _ => Err(gone()),
         }
     }
 
     /// Switches or shows live trading.
-    pub(crate) async fn live(&self, command: LiveCommand) -> Result<LiveStatus, String> {
-        match self.exchange(ParentRequest::Live(command)).await {
-            Some(ParentMessage::Live(answer)) => answer,
-            _ => Err(GONE.to_owned()),
+    pub(crate) async fn live(&self, command: LiveCommand) -> Result<LiveStatus, Message> {
+ match self.exchange(ParentRequest::Live(command)).await {
+            Some(ParentMessage::Live(answer)) => Ok(answer?),
+            _ => Err(gone()),
         }
     }
 

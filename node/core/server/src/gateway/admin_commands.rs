@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use causes::{Command, message};
 use ledger::{Digest, Ledger, NodeId, Timestamp};
 use parking_lot::{Mutex, RwLock};
 use protocol::response::node::certificate::AwaitedCertificate;
@@ -46,12 +47,13 @@ async fn transfer(replica: &Replica, to: NodeId) -> Result<(), AdminError> {
         Ok(leader) if leader == to => return Ok(()),
         Ok(leader) => AdminError::Impossible(format!(
             "node {to} did not win the election; node {leader} leads now"
-        )),
+        ).into()),
         Err(ChangeError::NotLeader { leader }) => AdminError::NotLeader { leader },
-        Err(ChangeError::Refused(why)) => AdminError::Impossible(format!(
-            "{why}. Leadership was not transferred; choose a voter that `gridseal status` shows as healthy"
+        Err(ChangeError::Refused(why)) => AdminError::Impossible(message!(
+            "{why}. Leadership was not transferred; choose a voter that `{status}` shows as healthy";
+            status = Command::new("status")
         )),
-        Err(ChangeError::Unknown(why)) => AdminError::Unknown(why),
+        Err(ChangeError::Unknown(why)) => AdminError::Unknown(why.into()),
         Err(ChangeError::Stopped) => AdminError::Stopping,
     })
 }
@@ -74,8 +76,8 @@ pub(super) async fn execute(
 
 async fn repair(replica: &Replica, file: Digest) -> Result<(), AdminError> {
     match tokio::time::timeout(REPAIR_TIMEOUT, replica.repair_attachment(file.0)).await {
-        Ok(repaired) => repaired.map_err(|error| AdminError::Impossible(error.to_string())),
-        Err(_) => Err(AdminError::Unknown("the file is still being fetched".to_owned())),
+        Ok(repaired) => repaired.map_err(|error| AdminError::Impossible(error.to_string().into())),
+        Err(_) => Err(AdminError::Unknown("the file is still being fetched".into())),
     }
 }
 
@@ -88,8 +90,8 @@ async fn snapshot(
     let covered = tokio::select! {
         biased;
         covered = replica.trigger_snapshot(SNAPSHOT_TIMEOUT) => covered.map_err(snapshot_error)?,
-        why = checkpoints.stalled() => return Err(AdminError::Unknown(format!("the snapshot is still waiting: {why}"))),
-        why = stalled_certificate(ledger) => return Err(AdminError::Unknown(format!("the snapshot is still waiting, because {why}"))),
+        why = checkpoints.stalled() => return Err(AdminError::Unknown(message!("the snapshot is still waiting: {why}"; why = why))),
+        why = stalled_certificate(ledger) => return Err(AdminError::Unknown(format!("the snapshot is still waiting, because {why}").into())),
     };
 
     if let Some(index) = covered {
@@ -101,8 +103,7 @@ async fn snapshot(
 fn snapshot_error(error: WaitError) -> AdminError {
     match error {
         WaitError::Deadline => AdminError::Unknown(
-            "the snapshot timed out; it may still be running, or waiting for all blocks to be certified"
-                .to_owned(),
+            "the snapshot timed out; it may still be running, or waiting for all blocks to be certified".into(),
         ),
         WaitError::Stopped => AdminError::Stopping,
     }

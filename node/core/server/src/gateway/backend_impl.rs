@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::Message;
 use bytes::Bytes;
 use config::identity;
 use ed25519_dalek::Signer;
@@ -190,7 +191,7 @@ impl Backend for Gateway {
         self.inner.lineage.clone()
     }
 
-    fn notices(&self) -> Vec<String> {
+    fn notices(&self) -> Vec<Message> {
         self.update_held_notice();
         self.inner.notices.list()
     }

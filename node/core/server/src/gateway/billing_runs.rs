@@ -130,7 +130,7 @@ impl Gateway {
             std::future::poll_fn(|context| raft::block_in_place(|| run.as_mut().poll(context))).await;
         result.unwrap_or_else(|_| {
             Err(RunError::CannotBill(
-                "the computation failed; see the node's log".to_owned(),
+                "the computation failed; see the node's log".into(),
             ))
         })
     }

@@ -246,7 +246,7 @@ impl Gateway {
         let node = self.inner.replica.status().id;
         let notices = &self.inner.notices;
         notices.set("disk space", host.disk_notice(node));
-        notices.set("certificate", host.certificate_notice(node, now));
+        notices.advise("certificate", host.certificate_notice(node, now));
 
         *self.inner.host.lock() = host;
         self.report_shortage(host.low_on);
@@ -272,7 +272,7 @@ impl Gateway {
         if let Some(ledger) = self.inner.ledger.try_read() {
             let epoch_ms = ledger.epoch_ms().unwrap_or_default();
             let notice = HeldSummary::of(&ledger).notice(self.inner.is_private, epoch_ms);
-            self.inner.notices.set("held", notice);
+            self.inner.notices.advise("held", notice);
         }
     }
 
@@ -364,7 +364,7 @@ impl Gateway {
 
     /// Why the log can't be compacted, if so.
     pub fn checkpoint_problem(&self) -> Option<String> {
-        self.inner.peers.checkpoints.current().problem
+        self.inner.peers.checkpoints.current().problem.map(|problem| problem.text)
     }
 
     /// Describes the last refused snapshot or file of each sender.

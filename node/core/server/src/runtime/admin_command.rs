@@ -13,6 +13,7 @@
 //! one admin or, in a development cluster, by a gateway key. The node's own key may ask for a repair, because
 //! `gridseal backup` runs where that key is, and an admin's may be kept elsewhere.
 
+use causes::Message;
 use ledger::crypto::jws::{base64url, base64url_decode, protected};
 use ledger::{ClusterId, Digest, Genesis, NodeId, PublicKey, Refusal, Signature, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -89,10 +90,10 @@ pub enum AdminError {
     },
     /// The command can't be carried out.
     #[error("{0}")]
-    Impossible(String),
+    Impossible(Message),
     /// The outcome is unknown; check the status.
     #[error("the outcome is unknown: {0}")]
-    Unknown(String),
+    Unknown(Message),
     /// The node is shutting down.
     #[error("the node is shutting down")]
     Stopping,

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use causes::{Message, message};
 use bytes::Bytes;
 use ledger::checkpoint::DigestCache;
 use ledger::{Body, Digest, Entry, NodeId, PublicKey, Signature, Timestamp};
@@ -41,7 +42,7 @@ pub(crate) struct CheckpointStatus {
     /// How long the last checkpoint took to capture and hash.
     pub(crate) digest_time: Duration,
     /// Why a snapshot that is due has not been certified.
-    pub(crate) problem: Option<String>,
+    pub(crate) problem: Option<Message>,
     /// The number of snapshots and files refused since startup.
     pub(crate) refused: u64,
 }
@@ -157,16 +158,16 @@ impl Checkpoints {
     }
 
     /// Sets or clears the reason why the log isn't compacted.
-    pub(crate) fn set_problem(&self, node: NodeId, problem: Option<String>) {
+    pub(crate) fn set_problem(&self, node: NodeId, problem: Option<Message>) {
         let notice = problem
             .as_ref()
-            .map(|why| format!("node {node}: the log can't be compacted: {why}"));
-        self.notices.set("checkpoint", notice);
+            .map(|why| message!("node {node}: the log can't be compacted: {why}"; why = why));
+        self.notices.advise("checkpoint", notice);
         self.status.send_modify(|status| status.problem = problem);
     }
 
     /// Waits until the certifier next reports a problem, and returns it.
-    pub(crate) async fn stalled(&self) -> String {
+    pub(crate) async fn stalled(&self) -> Message {
         let mut status = self.status.subscribe();
         loop {
             // The sender lives in `self`.

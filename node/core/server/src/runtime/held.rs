@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use causes::{Message, message};
 use ledger::{AssetId, Epoch, Ledger};
 use proofs::epoch_text;
 
@@ -26,9 +27,9 @@ impl<'a> HeldSummary<'a> {
     }
 
     /// The notice, if anything is held. Anybody may read the status, so with private reads it names no asset.
-    pub(crate) fn notice(&self, is_private: bool, epoch_ms: u64) -> Option<String> {
+    pub(crate) fn notice(&self, is_private: bool, epoch_ms: u64) -> Option<Message> {
         let first = self.epochs.first()?;
-        let period = epoch_text::period_options(first.get(), first.get(), epoch_ms);
+        
         let cause = |(asset, code): (&&AssetId, &&str)| {
             if is_private {
                 (*code).to_owned()
@@ -41,11 +42,12 @@ impl<'a> HeldSummary<'a> {
             1 => "1 asset is".to_owned(),
             many => format!("{many} assets are"),
         };
-        Some(format!(
+        Some(message!(
             "{assets} held and can't be sealed, first in epoch {first} ({}). The bills of held assets and of their partners are not \
-             final, and name the held partners. `gridseal seal {period}` says what lifts the hold: the auditors' \
+             final, and name the held partners. `{seal}` says what lifts the hold: the auditors' \
              approval, or the correction of an oversized value",
-            Vec::from_iter(causes).join(", ")
+            Vec::from_iter(causes).join(", ");
+            seal = epoch_text::seal_command(first.get(), first.get(), epoch_ms)
         ))
     }
 }

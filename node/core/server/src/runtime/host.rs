@@ -1,6 +1,7 @@
 //! The status known only to a node's process: free disk space and memory, its certificate, and its log
 //! output.
 
+use causes::{Command, Message, message};
 use ledger::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -53,15 +54,17 @@ impl HostStatus {
         })
     }
 
-    pub(crate) fn certificate_notice(&self, node: u64, now: Timestamp) -> Option<String> {
+    pub(crate) fn certificate_notice(&self, node: u64, now: Timestamp) -> Option<Message> {
         let expires = self
             .certificate_expires
             .filter(|at| *at < now.plus(RENEW_WITHIN_MS).get())?;
         let verb = if expires < now.get() { "expired" } else { "expires" };
         let at = jiff::Timestamp::from_millisecond(expires.cast_signed()).ok()?;
-        Some(format!(
-            "the HTTPS certificate of node {node} {verb} at {at}; renew it with `gridseal keys certificates`. If it is from a card, \
-             repeat that `gridseal keys card` command with --renew. After renewing one of your own, send the node SIGHUP"
+        Some(message!(
+            "the HTTPS certificate of node {node} {verb} at {at}; renew it with `{certificates}`. If it is from a card, \
+             repeat that `{card}` command with --renew. After renewing one of your own, send the node SIGHUP";
+            certificates = Command::new("keys certificates"),
+            card = Command::new("keys card")
         ))
     }
 }
@@ -84,7 +87,7 @@ mod tests {
                 .certificate_notice(1, Timestamp::ZERO.plus(ms))
                 .unwrap_or_default()
         };
-        assert_eq!(notice(0), "");
+        assert_eq!(notice(0).text, "");
         assert!(notice(1).contains("expires at 1970-01-15T00:00:00Z"));
         assert!(notice(RENEW_WITHIN_MS + 1).contains("expired at"));
     }

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use ::causes::{Command, Message, message};
 use gridseal_client::{ApiRequest, Client};
 use ledger::{ClusterId, NodeId};
 use protocol::response::node::certificate::named;
@@ -153,8 +154,8 @@ impl Causes {
             return problems;
         };
         let injected = |node: NodeId, what: String| {
-            let remedy = format!("to end them, run `gridseal break mend {node}`");
-            Problem::new(node, Failure::Unavailable, &what, &remedy)
+            let remedy = message!("to end them, run `{mend}`"; mend = Command::new("break mend").operand(node));
+Problem::new(node, Failure::Unavailable, &what, remedy)
         };
         for (node, own) in faults
             .nodes
@@ -177,7 +178,7 @@ impl Causes {
     }
 
     /// Notes on the injected faults that break no link.
-    pub fn notes(&self) -> Vec<String> {
+    pub fn notes(&self) -> Vec<Message> {
         let Some(faults) = &self.faults else {
             return Vec::new();
         };
@@ -190,7 +191,7 @@ impl Causes {
         let delays = delays
             .map(|(a, b, ms)| format!("the link between nodes {a} and {b} has an injected delay of {ms} ms"));
         own.chain(delays)
-            .map(|note| format!("{note}; `gridseal break mend` ends all faults"))
+            .map(|note| message!("{note}; `{mend}` ends all faults"; mend = Command::new("break mend")))
             .collect()
     }
 }

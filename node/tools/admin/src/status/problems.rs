@@ -1,5 +1,6 @@
 //! Finds problems by comparing the nodes' `cluster.status` responses, and suggests remedies.
 
+use ::causes::{Command, Message, message};
 use protocol::response::node::status::{PresentedKey, RulesStatus, SealSettings, Status};
 
 use super::{too_old, unknown_keys};
@@ -18,19 +19,29 @@ pub struct Problem {
     pub node: u64,
     /// What is wrong, and the remedy.
     pub text: String,
+    /// The commands in `text`.
+    pub mentions: Vec<Command>,
     /// The command's error if this is the first problem.
     pub failure: Failure,
 }
 
 impl Problem {
-    pub(super) fn new(node: u64, failure: fn(String) -> Failure, what: &str, remedy: &str) -> Problem {
+    pub(super) fn new(node: u64, failure: fn(String) -> Failure, what: &str, remedy: impl Into<Message>) -> Problem {
+let Message { text: remedy, mentions } = remedy.into();
+
         // The text may quote other nodes, which must not be able to send escape sequences to the terminal.
         let printable = |text: String| text.replace(char::is_control, " ");
         Problem {
             node,
             text: printable(format!("Node {node} {what}: {remedy}.")),
+            mentions,
             failure: failure(printable(format!("node {node} {what}"))),
         }
+    }
+
+    /// The text for the terminal, with its commands as they can be pasted.
+    pub fn printed(&self) -> String {
+        ::causes::complete(&self.text, &self.mentions)
     }
 }
 
@@ -147,21 +158,25 @@ fn key(status: &Status, reference: &Status) -> Option<Problem> {
     let node = status.node;
     let held = key.x.as_str();
     let Some(registered) = reference.member(node) else {
-        let remedy = format!("run `gridseal member add --id {node} --peer HOST:PORT --key {held}`");
-        return Some(Problem::new(node, Failure::Refused, "is not a member", &remedy));
+        let add = Command::new("member add").option("id", node).option("peer", "HOST:PORT").option("key", held);
+let remedy = message!("run `{add}`"; add = add);
+        return Some(Problem::new(node, Failure::Refused, "is not a member", remedy));
     };
     let remedy = match key.revoked {
         _ if registered.key == held => return None,
-        true => format!(
-            "that key is revoked; restart the node if its node.key is already the registered one, else run `gridseal keys renew --id \
-             {node}` on its machine, register the new key with `gridseal member key` and restart it"
+        true => message!(
+            "that key is revoked; restart the node if its node.key is already the registered one, else run `{renew}` \
+             on its machine, register the new key with `{register}` and restart it";
+            renew = Command::new("keys renew").option("id", node),
+            register = Command::new("member key")
         ),
-        false => format!(
-            "register it with `gridseal member key --id {node} --key {held}`, or restart the node with the registered key in its node.key"
+        false => message!(
+            "register it with `{register}`, or restart the node with the registered key in its node.key";
+            register = Command::new("member key").option("id", node).option("key", held)
         ),
     };
     let what = "signs with a key that isn't the registered one, so its signatures don't count";
-    Some(Problem::new(node, Failure::Refused, what, &remedy))
+    Some(Problem::new(node, Failure::Refused, what, remedy))
 }
 
 /// Advises pinning only a key that the newest log confirms. One pin is enough, because the node then asks
@@ -180,19 +195,22 @@ fn unknown_key(status: &Status, all: &[&Status]) -> Option<Problem> {
     let (what, remedy) = match is_registered(peer) {
         true => (
             format!("lacks a pinned key, and refuses node {node} because it hasn't seen that node's key registered"),
-            format!("in its cluster file, add public_key = \"{key}\" to the [[node]] with id = {node}, and restart it"),
+            format!("in its cluster file, add public_key = \"{key}\" to the [[node]] with id = {node}, and restart it").into(),
         ),
         false if newest.members.is_empty() => (
             format!("refuses the key {key} of node {node}, which is not the one in its genesis"),
-            format!("put the key with which the cluster was founded into node-{node}/node.key on that node's host, and restart the node"),
+            format!("put the key with which the cluster was founded into node-{node}/node.key on that node's host, and restart the node").into(),
         ),
         false => (
             format!("refuses the key {key} of node {node}, which is neither registered nor pinned"),
-            "if that node's operator confirms the key, register it with `gridseal member key`; without a majority, first pin it as \
-             public_key in the cluster files".to_owned(),
+            message!(
+                "if that node's operator confirms the key, register it with `{register}`; without a majority, first pin it as \
+                 public_key in the cluster files";
+                register = Command::new("member key")
+            ),
         ),
     };
-    Some(Problem::new(status.node, Failure::Unavailable, &what, &remedy))
+    Some(Problem::new(status.node, Failure::Unavailable, &what, remedy))
 }
 
 fn gateway_key(status: &Status) -> Option<Problem> {
@@ -213,28 +231,34 @@ fn overdue(statuses: &[&Status]) -> Option<Problem> {
         "reports that epoch {} is overdue for its automatic seal",
         status.overdue_epoch?
     );
-    let remedy = "unless another problem explains that, read the leader's log, or choose another leader with `gridseal member lead`; \
-                  a key with the role `operator` on `*` can seal a period by hand";
+    let remedy = message!(
+        "unless another problem explains that, read the leader's log, or choose another leader with `{lead}`; \
+         a key with the role `operator` on `*` can seal a period by hand";
+        lead = Command::new("member lead")
+    );
     Some(Problem::new(status.node, Failure::Refused, &what, remedy))
 }
 
 fn uncertified(status: &Status) -> Option<Problem> {
-    let why = status.certification_blocked.as_deref()?;
+    let why = Message::from(status.certification_blocked.as_deref()?).mentioning(&status.mentions);
     let what = "can't get the blocks of the former voters certified";
     Some(Problem::new(status.node, Failure::Refused, what, why))
 }
 
 /// Why a leader has no snapshot to send, if the rules require a certified one.
-fn snapshot_obstacle(leader: &Status) -> Option<&str> {
+fn snapshot_obstacle(leader: &Status) -> Option<Message> {
     let checkpoints = &leader.checkpoints;
     if !checkpoints.required || checkpoints.certified.is_some() {
         return None;
     }
 
     if leader.unendorsed > 0 {
-        return Some("the voters lack an endorsement; the admins run `gridseal member endorse`");
+        return Some(message!(
+            "the voters lack an endorsement; the admins run `{endorse}`";
+            endorse = Command::new("member endorse")
+        ));
     }
-    checkpoints.problem.as_deref()
+    Some(Message::from(checkpoints.problem.as_deref()?).mentioning(&leader.mentions))
 }
 
 fn hung_disk(status: &Status) -> Option<Problem> {
@@ -349,19 +373,19 @@ fn behind(status: &Status, all: &[&Status]) -> Problem {
     let leader = all.iter().find(|other| other.leads() && other.node != node);
     let unreachable = leader.and_then(|leader| leader.member(node)?.unreachable.as_deref());
     let remedy = match unreachable {
-        Some(why) => format!(
-            "the leader reports \"{why}\"; check the network and its peer address; if it has moved, run `gridseal member address --id \
-             {node} --peer HOST:PORT`; if it has lost its disk, remove it and add a node with a new id"
+        Some(why) => message!(
+            "the leader reports \"{why}\"; check the network and its peer address; if it has moved, run \
+             `{address}`; if it has lost its disk, remove it and add a node with a new id";
+            address = Command::new("member address").option("id", node).option("peer", "HOST:PORT")
         ),
         None if let Some(why) = leader.copied().and_then(snapshot_obstacle) => {
-            format!("the leader has no certified snapshot to send it, because {why}")
+            message!("the leader has no certified snapshot to send it, because {why}"; why = why)
         }
         None if status.applied < status.committed => {
-            "it has entries that it hasn't applied; unless it is sealing a large epoch, check its log and its disk".to_owned()
+            "it has entries that it hasn't applied; unless it is sealing a large epoch, check its log and its disk".into()
         }
         None => "no entries arrive; unless it is receiving a large snapshot, check its log, its disk, the MTU of its path to the leader, \
-                 and that it is a member that the leader reaches"
-            .to_owned(),
+                 and that it is a member that the leader reaches".into(),
     };
     let committed = all.iter().map(|other| other.committed).max();
     let what = format!(
@@ -369,7 +393,7 @@ fn behind(status: &Status, all: &[&Status]) -> Problem {
         status.applied,
         committed.unwrap_or(0)
     );
-    Problem::new(node, Failure::Unavailable, &what, &remedy)
+    Problem::new(node, Failure::Unavailable, &what, remedy)
 }
 
 /// Formats a clock offset, as in `3.0 days behind`.

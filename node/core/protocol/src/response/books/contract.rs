@@ -2,6 +2,7 @@
 
 use std::ops::Not;
 
+use causes::Command;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -56,6 +57,10 @@ pub struct Contract {
     /// Only from meritorder.set: a warning about effects that may be unexpected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
+    /// The commands in `note`, each as its arguments after `gridseal`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<Vec<String>>")]
+    pub mentions: Vec<Command>,
     #[serde(flatten, deserialize_with = "offer")]
     pub offer: Option<Offer>,
 }
@@ -102,6 +107,10 @@ pub struct WrittenContract {
     /// A warning about effects of this contract that may be unexpected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
+    /// The commands in `note`, each as its arguments after `gridseal`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<Vec<String>>")]
+    pub mentions: Vec<Command>,
     #[serde(flatten, deserialize_with = "offer")]
     pub offer: Option<Offer>,
 }

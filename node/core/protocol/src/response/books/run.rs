@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use causes::{Accepted, Report};
+use causes::{Accepted, Command, Report};
 use community::{Account, Invoice, Proof};
 use formatting::{counted, list};
 use jiff::civil::Date;
@@ -127,6 +127,10 @@ pub struct Obstacle {
     /// `no_quorum`.
     pub code: String,
     pub message: String,
+    /// The commands in `message`, each as its arguments after `gridseal`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<Vec<String>>")]
+    pub mentions: Vec<Command>,
 }
 
 /// A member's invoice, with its proof once the run is recorded.

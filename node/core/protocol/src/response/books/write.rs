@@ -1,5 +1,6 @@
 //! The results of writes. `index` is always the log index of the entry.
 
+use causes::Command;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -111,6 +112,10 @@ pub struct AcceptedContracts {
     /// A warning about effects of these contracts that may be unexpected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
+    /// The commands in `note`, each as its arguments after `gridseal`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<Vec<String>>")]
+    pub mentions: Vec<Command>,
 }
 
 /// The seal that a settlement's `autoseal` created, or why there is none.

@@ -1,5 +1,6 @@
 //! The response of `access.pending`.
 
+use causes::Command;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -62,6 +63,10 @@ pub struct WaitingAction {
     /// it would be refused because of a pool.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub about: Option<String>,
+    /// The commands in `about`, each as its arguments after `gridseal`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<Vec<String>>")]
+    pub mentions: Vec<Command>,
 }
 
 /// A seal that lacks an auditor's approval.

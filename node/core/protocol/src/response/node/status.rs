@@ -1,5 +1,6 @@
 //! The response of `cluster.status`.
 
+use causes::Command;
 use ledger::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -17,6 +18,10 @@ pub struct Status {
     pub generation: Generation,
     /// Warnings for the operator; the node keeps working.
     pub notices: Vec<String>,
+    /// The commands in `notices` and the status's other sentences, each as its arguments after `gridseal`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<Vec<String>>")]
+    pub mentions: Vec<Command>,
     /// This node's id.
     pub node: NodeId,
     /// The leader, if this node knows one.

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use axum::http::header::{ACCEPT_ENCODING, ALLOW, CONNECTION, RETRY_AFTER, UPGRADE, WWW_AUTHENTICATE};
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
-use causes::Report;
+use causes::{Command, Message, Report};
 use ledger::{ContractId, Refusal, Timestamp};
 use protocol::input::{InputError, query};
 pub(crate) use protocol::{ErrorBody, ErrorDetail};
@@ -28,8 +28,14 @@ use crate::runtime::admin_command::AdminError;
 /// The shortest wait that a client is asked for, and the wait where no better one is known.
 const RETRY_AFTER_SECONDS: u64 = 1;
 
-/// The command that adopts rules 2.
-const ADOPT_RULES_2: &str = "gridseal rules adopt 2";
+/// The command that adopts a version of the rules.
+fn adopt_rules(rules: u32) -> Command {
+    Command::new("rules adopt").operand(rules)
+}
+
+fn make_token() -> Command {
+    TokenError::remedy().option("key", "FILE")
+}
 
 /// Why a request failed. `field` names a parameter, and `now` is the ledger's time of a refusal.
 #[derive(Debug, thiserror::Error)]
@@ -54,7 +60,7 @@ pub(crate) enum ApiError {
     ForeignPage,
     /// Fault injection is not available.
     #[error("{0}")]
-    Unbreakable(String),
+    Unbreakable(Message),
     #[error("a browser prefetch may not write here")]
     Prefetch,
     #[error("the body's Content-Encoding is {0}; expected gzip, or none")]
@@ -85,7 +91,7 @@ pub(crate) enum ApiError {
         field: &'static str,
     },
     #[error("{0}")]
-    CannotBill(String),
+    CannotBill(Message),
     /// The result would be wrong for these causes, which the request doesn't accept.
     #[error("{}", causes_message(.0))]
     Causes(Vec<Report>),
@@ -104,7 +110,9 @@ pub(crate) enum ApiError {
         refused: Box<ApiError>,
     },
     #[error(
-        "the cluster uses older rules, which don't support this; an admin adopts the newest with `gridseal rules adopt 6` (the minimum is `{ADOPT_RULES_2}`)"
+        "the cluster uses older rules, which don't support this; an admin adopts the newest with `{}` (the minimum is `{}`)",
+        adopt_rules(6),
+        adopt_rules(2)
     )]
     NotAdopted,
     #[error("the Idempotency-Key was used for another request within 15 minutes; choose another")]
@@ -121,7 +129,8 @@ pub(crate) enum ApiError {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Denial {
     #[error(
-        "reads of this cluster need a token: send the header `Authorization: Bearer TOKEN`; `gridseal token --key FILE` prints one"
+        "reads of this cluster need a token: send the header `Authorization: Bearer TOKEN`; `{}` prints one",
+        make_token()
     )]
     NoToken,
     #[error(transparent)]
@@ -260,7 +269,7 @@ impl ApiError {
             ApiError::Causes(causes) => json!({ "causes": causes }),
             ApiError::Denied(Denial::NotOwner(cause)) => json!({ "causes": [cause] }),
             ApiError::NotAdopted => {
-                json!({ "needed": 2, "command": ADOPT_RULES_2 })
+                json!({ "needed": 2, "command": adopt_rules(2).to_string() })
             }
             ApiError::Refused { refusal, .. } => refusal_data(refusal),
             ApiError::Denied(Denial::NoParty(contract)) => {
@@ -291,6 +300,23 @@ impl ApiError {
         data.as_object().cloned().unwrap_or_default()
     }
 
+    /// The commands in its message.
+    fn mentions(&self) -> Vec<Command> {
+        match self {
+            ApiError::Unbreakable(message)
+            | ApiError::CannotBill(message)
+            | ApiError::Admin(AdminError::Impossible(message) | AdminError::Unknown(message)) => message.mentions.clone(),
+            ApiError::Refused { refusal, .. } => refusal.mentions(),
+            ApiError::RefusedRow { refused, .. } => refused.mentions(),
+            ApiError::NotAdopted => vec![adopt_rules(6), adopt_rules(2)],
+            ApiError::Request(RequestError::ChangeRefused(why)) => why.mentions(),
+            ApiError::Denied(Denial::NoToken) => vec![make_token()],
+            ApiError::Denied(Denial::Token(error)) => error.mentions(),
+            ApiError::Denied(Denial::NotOwner(cause)) => cause.in_one_line().mentions,
+            _ => Vec::new(),
+        }
+    }
+
     /// The ledger's time at a refusal.
     pub(crate) fn now(&self) -> Option<Timestamp> {
         match self {
@@ -304,6 +330,7 @@ impl ApiError {
         let (_, code) = self.status();
         ErrorDetail {
             retry_after: self.retry_after(),
+            mentions: self.mentions(),
             ..ErrorDetail::new(code, self.to_string(), self.data())
         }
     }
@@ -438,5 +465,39 @@ fn action_hint(hint: Option<&str>) -> String {
     match hint {
         Some(hint) => format!("did you mean /api/{}?", hint.replace('.', "/")),
         None => "/api/openapi.json lists all".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_has_each_command_of_its_message_as_a_value() {
+        let meter = || "my roof".try_into().expect("an id");
+        let epoch = ledger::Epoch::new(7u64).expect("an epoch");
+        let (used, needed, budget) = (1, 2, 2);
+        let errors: [ApiError; _] = [
+            ApiError::NotAdopted,
+            Denial::NoToken.into(),
+            Denial::Token(TokenError::Malformed).into(),
+            Denial::Token(TokenError::Expired).into(),
+            RequestError::ChangeRefused(ChangeRefusal::NodeExists { node: 4 }).into(),
+            RequestError::ChangeRefused(ChangeRefusal::UnknownNode { node: 4 }).into(),
+            Refusal::UnknownKey {}.into(),
+            Refusal::OverBudget { used, needed, budget }.into(),
+            Refusal::AwaitingSeals { used, needed, budget }.into(),
+            Refusal::ReadingUnfinished { meter: meter(), epoch }.into(),
+            Refusal::InBatch { item: 3, refusal: Refusal::UnknownKey {}.into() }.into(),
+        ];
+
+        for error in errors {
+            let ErrorDetail { message, mentions, .. } = error.detail();
+            assert!(!mentions.is_empty(), "{message}");
+            assert_eq!(mentions.len(), message.matches("gridseal ").count(), "{message}");
+            for command in mentions {
+                assert!(message.contains(&format!("`{command}`")), "{message}");
+            }
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! Contracts: `contract.add`, `.get`, `.list`, `.history`, `.replace`, and the status changes.
 
+use causes::Message;
 use ledger::model::contract::{Change, Contract, Status};
 use ledger::{Action, ContractId, Epoch, Outcome, Refusal};
 use protocol::actions::ToAction;
@@ -146,7 +147,7 @@ pub(super) enum Submitted {
     /// New contracts, and a note on their request.
     New {
         ids: Vec<ContractId>,
-        note: Option<String>,
+        note: Option<Message>,
     },
     /// An undated change of status, and the first epoch in which the contract was cancelled before.
     Undated {
@@ -192,11 +193,13 @@ impl Submitted {
     ) -> Result<ApiResponse, ApiError> {
         let response = match (self, &receipt.outcome) {
             (Submitted::New { ids, note }, &Outcome::Batch { index, count }) => {
-                ApiResponse::json(AcceptedContracts {
+                let overlap = notes::overlap(&request.ledger(), reader, &ids);
+let (note, mentions) = Message::split(notes::join([overlap, note]));
+ApiResponse::json(AcceptedContracts {
                     index,
                     accepted: count,
                     contract_ids: ids.iter().map(ToString::to_string).collect(),
-                    note: notes::join([notes::overlap(&request.ledger(), reader, &ids), note]),
+                    note, mentions,
                 })
             }
             (
@@ -205,10 +208,12 @@ impl Submitted {
             ) => {
                 let ledger = request.ledger();
                 let overlap = notes::overlap(&ledger, reader, &ids);
+let note = notes::join([notes::regardless_of_need(&contract.terms), overlap, note]);
+let (note, mentions) = Message::split(note);
                 ApiResponse::json(WrittenContract {
                     fields: wire::contract_fields(contract, None),
                     index: *index,
-                    note: notes::join([notes::regardless_of_need(&contract.terms), overlap, note]),
+                    note, mentions,
                     offer: wire::offer(&ledger, &contract.terms),
                 })
             }
@@ -224,11 +229,11 @@ impl Submitted {
                 let from = valid_from.get();
                 let note =
                     notes::Undated { ledger, reader, from }.status(&contract.terms.id, change, old_end);
+let (note, mentions) = Message::split(note);
                 ApiResponse::json(WrittenContract {
                     fields: wire::contract_fields(contract, Some(*valid_from)),
                     index: *index,
-                    note,
-                    offer: None,
+                    note, mentions, offer: None,
                 })
             }
             (Submitted::Replacement(version), _) => return version.response(request, reader, receipt).await,

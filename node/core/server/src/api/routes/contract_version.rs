@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use causes::Message;
 use ledger::model::contract::Terms;
 use ledger::model::contract::ppa::Replacement;
 use ledger::{Epoch, Ledger, Outcome};
@@ -73,10 +74,11 @@ impl NewVersion {
                 note,
             ) => {
                 let old_rules = rules_1_note(request, *valid_from).await;
+let (note, mentions) = Message::split(notes::join([note, old_rules.map(Message::from)]));
                 ApiResponse::json(WrittenContract {
                     fields: wire::contract_fields(contract, Some(*valid_from)),
                     index: *index,
-                    note: notes::join([note, old_rules]),
+                    note, mentions,
                     offer: None,
                 })
             }
@@ -94,21 +96,22 @@ impl NewVersion {
                     missing: missing.into(),
                     valid_from: None,
                 };
-                ApiResponse::json(PendingVersion { pending, note })
+                ApiResponse::json(PendingVersion { pending, note: note.text })
             }
             _ => return outcome::response(request, receipt).await,
         };
         Ok(response.at(Some(receipt.now)))
     }
 
-    fn note(&self, ledger: &Ledger, reader: Reader) -> Option<String> {
+    fn note(&self, ledger: &Ledger, reader: Reader) -> Option<Message> {
         let terms = ledger.ppa(&self.replacement.contract)?.terms();
         // A third party that consents must not learn the PPA's other terms.
         if !reader.reads_contract(ledger, terms) {
             return None;
         }
 
-        notes::join([self.date_note(ledger, terms), self.limit_note(terms)])
+        let notes = [self.date_note(ledger, terms), self.limit_note(terms)];
+notes::join(notes.map(|note| note.map(Message::from)))
     }
 
     /// Warns of a `valid_from` that was read as an epoch, but was probably meant as a year or a date.

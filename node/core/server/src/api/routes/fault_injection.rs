@@ -8,6 +8,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use causes::{Command, message};
 use axum::Json;
 use axum::extract::State;
 use axum::extract::rejection::JsonRejection;
@@ -123,7 +124,7 @@ async fn forward_live(
 
 /// The channel to `gridseal up`, if there is one and this client may use it.
 async fn parent<'a>(state: &'a AppState, request: &Parts) -> Result<&'a ParentChannel, ApiError> {
-    let refused = |why: &str| ApiError::Unbreakable(why.to_owned());
+    let refused = |why: &str| ApiError::Unbreakable(why.into());
     let headers = &request.headers;
     let from = request.extensions.get::<ClientAddr>().map_or("", |from| &from.0);
 
@@ -147,9 +148,10 @@ async fn parent<'a>(state: &'a AppState, request: &Parts) -> Result<&'a ParentCh
 
     guard::require_owner(state, headers, &request.extensions).await?;
     state.backend.parent().ok_or_else(|| {
-        refused(
-            "only a development cluster that `gridseal up` started supports fault injection and live trading",
-        )
+        ApiError::Unbreakable(message!(
+            "only a development cluster that `{up}` started supports fault injection and live trading";
+            up = Command::new("up")
+        ))
     })
 }
 

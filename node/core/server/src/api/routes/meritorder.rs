@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use causes::{Command, Message, message};
 use ledger::model::contract::ppa::Ppa;
 use ledger::model::contract::{Contract, Delivery, Direction, Record};
 use ledger::query::listing::Listing;
 use ledger::state::rules_version::Order;
 use ledger::{Action, AssetId, Epoch, Ledger, Outcome};
-use protocol::id_text::{command_line, quoted_id};
+use protocol::id_text::quoted_id;
 use protocol::review::SentContracts;
 use protocol::{actions, request};
 
@@ -78,7 +79,7 @@ struct Reordered<'a> {
     /// The contracts that the change listed, as it left them, by the age of their PPA.
     listed: BTreeMap<u32, &'a Contract>,
     /// A note on the epoch from which an undated change applies.
-    date_note: Option<String>,
+    date_note: Option<Message>,
 }
 
 impl Submitted {
@@ -150,14 +151,15 @@ impl Submitted {
             } else {
                 self.sent.terms_note(&wire::history(ppa, item.clone()))
             };
-            item.note = notes::join([
+            let note = notes::join([
                 // The response is a bare list, so its first item carries the note on the whole change.
                 if place == 0 { date_note.clone() } else { None },
                 is_omitted.then(|| omitted_note(id, item.fields.priority)),
                 self.sent.status_note(&item),
                 terms_note,
-                split.contains(&ppa.age()).then(|| split_note(id)),
+                split.contains(&ppa.age()).then(|| split_note(id).into()),
             ]);
+(item.note, item.mentions) = Message::split(note);
             item.fields.valid_from = valid_from.map(Epoch::get).or(item.fields.valid_from);
             item
         });
@@ -225,12 +227,12 @@ fn has_ended(ppa: Ppa<'_>, epoch: Epoch) -> bool {
     ppa.lifetime().end <= epoch.get()
 }
 
-fn omitted_note(id: &str, priority: i64) -> String {
-    format!(
+fn omitted_note(id: &str, priority: i64) -> Message {
+    message!(
         "{} isn't in `mol`, so it keeps priority {priority} and stays in the order. To move it, list it; to take it out, run \
-         `{}`",
-        quoted_id(id),
-        command_line("ppa end", &[id], "")
+         `{end}`",
+        quoted_id(id);
+        end = Command::new("ppa end").operand(id)
     )
 }
 

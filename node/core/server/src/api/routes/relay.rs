@@ -55,7 +55,7 @@ async fn relay(state: &AppState, request: &Parts, call: Option<RelayedCall>) -> 
     let nodes = &state.cluster_nodes;
     let Some(hosts) = &nodes.development_hosts else {
         return Err(ApiError::Unbreakable(
-            "only a development cluster relays calls".to_owned(),
+            "only a development cluster relays calls".into(),
         ));
     };
     csrf::may_write(&request.headers)?;

@@ -112,8 +112,7 @@ pub(crate) async fn settlement_response(
             ApiResponse::json(WrittenContract {
                 fields,
                 index,
-                note,
-                offer,
+                note, mentions: Vec::new(), offer,
             })
         }
         Outcome::MeritOrder { contracts, .. } | Outcome::MeritOrderFrom { contracts, .. } => {

@@ -1,7 +1,7 @@
 //! Puts a diagnosis into words and remedies for one reader. The node does that, so that the command, the web
 //! page and other clients say the same.
 
-use causes::{Command, Remedy, Report};
+use causes::{Command, Remedy, Report, message};
 use formatting::{counted, decimal};
 use ledger::base::units::EPOCHS;
 use ledger::{AssetId, ContractId, Ledger, Role};
@@ -68,7 +68,7 @@ impl<'a> Wording<'a> {
     pub(super) fn by_ppa(&self) -> Vec<(&'a ContractId, Listed)> {
         let mut all = Vec::new();
         for (cause, found) in self.diagnosis.causes(self) {
-            let message = self.report(&cause, found).in_one_line();
+            let message = self.report(&cause, found).in_one_line().text;
             all.extend(listed(&found.finding, cause.kind, message).map(|listed| (found, listed)));
         }
         for (estimate, found) in self.diagnosis.estimates(self) {
@@ -217,8 +217,9 @@ impl<'a> Wording<'a> {
             quoted_id(ppa)
         );
         if !reranking.is_plain {
-            let advice = format!(
-                "{advice}. End it with this command, add the rest of it under a new id with `gridseal call contract.add` and priority={priority}, and seal the period"
+            let advice = message!(
+                "{advice}. End it with this command, add the rest of it under a new id with `{add}` and priority={priority}, and seal the period";
+                add = Command::new("call contract.add")
             );
             return Remedy::new(advice).run(end);
         }

@@ -1,5 +1,6 @@
 //! Assembles a node's [`Status`] from the state of Raft, of its ledger and of its host.
 
+use causes::Message;
 use bytes::Bytes;
 use ledger::crypto::jws::base64url;
 use ledger::state::rules_version::NEWEST;
@@ -55,13 +56,20 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         ledger.state
     };
 
+    let notices = backend.notices();
+    let blocked = health.stalls.certification.as_ref();
+    let problem = health.checkpoints.problem.as_ref();
+    let sentences = notices.iter().chain(blocked).chain(problem);
+    let mentions = sentences.fold(Message::default(), Message::mentioning).mentions;
+
     Status {
         cluster: Hex(ledger.cluster),
         generation: Generation {
             number: lineage.number(),
             id: Hex(lineage.id()),
         },
-        notices: backend.notices(),
+        notices: notices.into_iter().map(|notice| notice.text).collect(),
+mentions,
         node: status.node,
         leader: status.current_leader(),
         majority: status.silent_for.is_none(),
@@ -105,7 +113,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         unendorsed: health.unendorsed,
         overdue_epoch: health.stalls.overdue_epoch.map(ledger::Epoch::get),
         needs_gateway_key: health.needs_gateway_key,
-        certification_blocked: health.stalls.certification.clone(),
+        certification_blocked: blocked.map(Message::to_string),
         unknown_keys: unknown_keys.collect(),
         awaited_certificate: health.awaited_certificate.clone(),
         configured_cluster: health.configured_cluster.map(Hex),
@@ -122,7 +130,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
             required: health.checkpoints.required,
             certified: health.checkpoints.certified,
             digest_us: u64::try_from(health.checkpoints.digest_time.as_micros()).unwrap_or(u64::MAX),
-            problem: health.checkpoints.problem.clone(),
+            problem: problem.map(Message::to_string),
             refused: health.checkpoints.refused,
         },
         actors: Actors {

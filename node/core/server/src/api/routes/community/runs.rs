@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
-use causes::Accepted;
+use causes::{Accepted, Command, Message, message};
 use community::{Account, Certificate, Month};
 use formatting::{counted, list};
 use ledger::base::canonical::Canonical as _;
@@ -96,7 +96,7 @@ fn invoices(finished: &Finished) -> Result<&Invoices, RunError> {
     computed.invoices.as_ref().map_err(|error| {
         if awaits_seals(finished) {
             RunError::CannotBill(
-                "quarter-hours await their seals under the current terms; try again later".to_owned(),
+                "quarter-hours await their seals under the current terms; try again later".into(),
             )
         } else {
             error.clone()
@@ -154,7 +154,7 @@ async fn month_query(
 fn for_member(error: ApiError, reads_all: bool) -> ApiError {
     match error {
         ApiError::CannotBill(_) if !reads_all => ApiError::CannotBill(
-            "this month can't be computed at present; the community's operator can see why".to_owned(),
+            "this month can't be computed at present; the community's operator can see why".into(),
         ),
         other => other,
     }
@@ -299,17 +299,22 @@ fn signed_record(finished: &Finished, invoices: &Invoices, accepted: &Accepted) 
     }
 
     let Some(signatures) = finished.signatures.clone() else {
-        let message = "too few voters have confirmed the run; check `gridseal status`, and try again";
-        return Err(new_obstacle("no_quorum", message.to_owned()));
+        let message = message!(
+            "too few voters have confirmed the run; check `{status}`, and try again";
+            status = Command::new("status")
+        );
+        return Err(new_obstacle("no_quorum", message));
     };
     let run = Arc::new(invoices.run.clone());
     Ok(base64url(&Record::Run { run, signatures }.to_bytes()))
 }
 
-fn new_obstacle(code: &str, message: String) -> Obstacle {
+fn new_obstacle(code: &str, message: impl Into<Message>) -> Obstacle {
+    let Message { text, mentions } = message.into();
     Obstacle {
         code: code.to_owned(),
-        message,
+        message: text,
+        mentions,
     }
 }
 

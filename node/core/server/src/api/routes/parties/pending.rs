@@ -1,5 +1,6 @@
 //! `access.pending`: the actions, proposals and seals that wait for somebody's signature.
 
+use causes::{Command, Message, message};
 use config::identity::key_x;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
@@ -23,9 +24,6 @@ use crate::base::id_text::quoted_id;
 
 /// The maximum size in bytes of an action whose encoding is included in a list.
 const MAX_LISTED_BYTES: usize = 4096;
-
-const LEFTOVER: &str = "This is already in force. Its signers should withdraw the request, because it could undo a later change with \
-                        fewer new signatures than a majority; `gridseal pending --signed` shows them how.";
 
 pub(crate) const ROUTES: &[Route] =
     &[
@@ -136,6 +134,14 @@ fn obstacle(ledger: &Ledger, action: &Action) -> Option<String> {
     ))
 }
 
+fn leftover() -> Message {
+    message!(
+        "This is already in force. Its signers should withdraw the request, because it could undo a later change with \
+         fewer new signatures than a majority; `{pending}` shows them how.";
+        pending = Command::new("pending --signed")
+    )
+}
+
 /// The open proposals that were offered to the key, or that it has `signed`.
 fn proposals(ledger: &Ledger, key: Option<PublicKey>, signed: bool) -> impl Iterator<Item = &Contract> {
     let access = ledger.access();
@@ -193,11 +199,12 @@ fn describe(
     // Only those who must decide on a change learn about its contract.
     let about = match about_contract(ledger, action) {
         Some(about) if reader.passes(ledger, |key| awaits(ledger, reader, key, pending, missing)) => {
-            Some(about)
+            Some(about.into())
         }
-        _ if is_leftover(ledger, action) => Some(LEFTOVER.to_owned()),
+        _ if is_leftover(ledger, action) => Some(leftover()),
         _ => None,
     };
+    let (about, mentions) = Message::split(obstacle(ledger, action).map(Message::from).or(about));
 
     WaitingAction {
         digest: Hex(ledger.pending_name(digest)),
@@ -212,7 +219,8 @@ fn describe(
         epochs: if is_sent { Vec::new() } else { epochs },
         values: None,
         deferred_until: ledger.deferred_until(digest).map(ledger::Epoch::get),
-        about: obstacle(ledger, action).or(about),
+        about,
+        mentions,
         signers: pending.signers().map(key_x).collect(),
         missing: missing.into(),
         expires: pending.expires().get(),
