@@ -1,20 +1,20 @@
 //! `gridseal break`: injects faults into a development cluster, to show how the other nodes react.
 
 mod comparison;
+mod word;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::LazyLock;
 use std::time::Duration;
 
-use clap::builder::PossibleValue;
-use clap::{Args, ValueEnum};
+use clap::Args;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request;
 use protocol::response::node::certificate::named;
 use serde_json::json;
 use terminal::outln;
 
+use self::word::Word;
 use super::Failure;
 use super::fault_wording::Faults;
 use super::support::poll::Poll;
@@ -62,40 +62,6 @@ pub(super) struct Break {
     /// node, ms].
     #[arg(long)]
     json: bool,
-}
-
-/// What the command line asks for. The nodes know no partitions, only the cuts that make one up.
-#[derive(Clone, Copy, Debug)]
-enum Word {
-    Partition,
-    Fault(FaultKind),
-}
-
-impl Word {
-    fn name(self) -> String {
-        let value = self.to_possible_value();
-        value.map(|value| value.get_name().to_owned()).unwrap_or_default()
-    }
-}
-
-impl ValueEnum for Word {
-    fn value_variants<'a>() -> &'a [Word] {
-        static ALL: LazyLock<Vec<Word>> = LazyLock::new(|| {
-            let faults = FaultKind::value_variants().iter().copied().map(Word::Fault);
-            std::iter::once(Word::Partition).chain(faults).collect()
-        });
-        &ALL
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        match self {
-            Word::Partition => Some(
-                PossibleValue::new("partition")
-                    .help("Cut these nodes off from the others, but not from each other or from clients"),
-            ),
-            Word::Fault(kind) => kind.to_possible_value(),
-        }
-    }
 }
 
 #[derive(Clone, Copy, Debug)]

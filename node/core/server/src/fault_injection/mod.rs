@@ -32,31 +32,30 @@ pub use network::CutNetwork;
 pub use parent_channel::{ParentChannel, ParentMessage, ParentRequest, json_line};
 
 /// A fault of a node. `Cut`, `Deaf`, `Mute`, `Delay`, `Mend` and `Heal` also apply to a single link.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FaultKind {
-    /// Block its traffic to and from the other nodes; clients still reach it
+    /// No traffic passes to or from its peers.
     Cut,
-    /// Block its incoming traffic from the other nodes
+    /// No traffic comes from its peers.
     Deaf,
-    /// Block its outgoing traffic to the other nodes
+    /// No traffic goes to its peers.
     Mute,
-    /// Delay each sync of its disk by 200 ms
+    /// Each sync of its disk is delayed.
     Slow,
-    /// Restart it so that it computes each block of seals with one watt-hour too much
+    /// It computes wrong seals.
     Wrong,
-    /// Stop it gracefully, handing over leadership
+    /// It has stopped gracefully.
     Stop,
-    /// Kill its process at once; the operating system keeps what it has written
+    /// Its process was killed.
     Kill,
-    /// Remove all its faults, and start it if it is down
+    /// Ends all faults.
     Mend,
-    /// Lengthen its round trips to the other nodes. Only responses are delayed, so a write at a follower
-    /// takes one such round trip, and not two as on a real long line
+    /// Responses between it and its peers are delayed.
     Delay,
-    /// Commit each new write that it gets over HTTP, then close the connection without a response
+    /// It commits new writes, but drops their responses.
     Lose,
-    /// End partition, cut, deaf and mute, and keep the other faults
+    /// Ends `Cut`, `Deaf` and `Mute`.
     Heal,
 }
 
