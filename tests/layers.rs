@@ -3,11 +3,16 @@
 //! A subfolder counts as one node in its parent and is then checked in the same way. A re-exported name
 //! belongs to the module that defines it. A `mod.rs` holds what its folder shares, so it may both use its
 //! children and be used by them. Tests and comments are ignored.
+//!
+//! Among the crates, Cargo forbids cycles. These tests add what a crate must not depend on.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
+
+use regex::Regex;
 
 /// A folder with more source files than this should be split.
 const MAX_FILES: usize = 22;
@@ -26,12 +31,22 @@ fn no_folder_has_an_import_cycle_or_too_many_files() {
 }
 
 #[test]
-fn clients_and_verifiers_do_not_depend_on_the_servers_libraries() {
-    const SERVER_ONLY: &[&str] = &["openraft", "actix", "axum", "parquet", "plotly"];
+fn no_crate_depends_on_the_libraries_of_a_higher_layer() {
+    const SERVER_ONLY: &[&str] = &[
+        "gridseal-server",
+        "openraft",
+        "actix",
+        "axum",
+        "parquet",
+        "plotly",
+    ];
     const NETWORKING: &[&str] = &["tokio", "hyper", "rustls"];
     for (package, banned) in [
         ("gridseal-proofs", [SERVER_ONLY, NETWORKING].concat()),
         ("gridseal-books", [SERVER_ONLY, NETWORKING, &["clap"]].concat()),
+        ("gridseal-import", [SERVER_ONLY, NETWORKING, &["clap"]].concat()),
+        ("gridseal-config", vec!["gridseal-server", "clap"]),
+        ("gridseal-server", vec!["gridseal-terminal", "clap"]),
         ("gridseal-protocol", SERVER_ONLY.to_vec()),
         ("gridseal-client", SERVER_ONLY.to_vec()),
     ] {
@@ -50,6 +65,49 @@ fn clients_and_verifiers_do_not_depend_on_the_servers_libraries() {
             );
         }
     }
+}
+
+/// A re-exported crate would give each of its items a second path, and hide who depends on it.
+#[test]
+fn nothing_re_exports_a_whole_crate() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let manifest: toml::Table = toml::from_str(include_str!("../Cargo.toml")).expect("a manifest");
+    let dependencies = manifest["workspace"]["dependencies"].as_table().expect("a table");
+    let crates = BTreeSet::from_iter(dependencies.keys().map(|name| name.replace('-', "_")));
+
+    let mut files = Vec::new();
+    for top in ["node", "raft", "sim"] {
+        list_sources(&root.join(top), &mut files);
+    }
+    for file in files {
+        let text = fs::read_to_string(&file).expect("a file");
+        for name in wholly_re_exported(&text) {
+            assert!(!crates.contains(name), "{} re-exports {name}", file.display());
+        }
+    }
+}
+
+#[test]
+fn each_form_of_re_exporting_a_crate_is_found() {
+    let text = "pub use a;\npub use ::b as other;\npub use c::*;\npub use d::{self, Item};\npub extern crate e;\n\
+                pub use f::Item;\nuse g::*;\nmod h;\npub use h::*;";
+    assert_eq!(wholly_re_exported(text), ["a", "b", "c", "d", "e"]);
+}
+
+/// The names whose whole contents a file re-exports, except those of its own modules.
+fn wholly_re_exported(text: &str) -> Vec<&str> {
+    static RE_EXPORT: LazyLock<Regex> = LazyLock::new(|| {
+        let pattern = r"(?m)^ *pub (?:use|extern crate) (?:::)?(\w+)(?:;| as |::\*|::\{\s*self\b)";
+        Regex::new(pattern).expect("a valid pattern")
+    });
+
+    let names = RE_EXPORT
+        .captures_iter(text)
+        .map(|found| found.extract())
+        .map(|(_, [name])| name);
+    names
+        .filter(|name| !text.contains(&format!("mod {name};")))
+        .collect()
 }
 
 #[test]

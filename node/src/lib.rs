@@ -4,4 +4,9 @@
 
 pub mod cli;
 
-pub use gridseal_client as client;
+/// The client of a cluster's API. A program that runs no node can depend on [`gridseal_client`] alone.
+pub mod client {
+    pub use gridseal_client::{
+        ApiRequest, ApiResponse, Client, Error, RawResponse, missing_in_words, stream, trust_ca_file,
+    };
+}

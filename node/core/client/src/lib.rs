@@ -103,7 +103,6 @@ pub use error::Error;
 pub use plain_text::accept_plain_text;
 #[doc(hidden)]
 pub use plain_text::may_send_token;
-pub use protocol;
 pub use request::ApiRequest;
 #[doc(hidden)]
 pub use response::reword_refusals;
@@ -114,6 +113,11 @@ use credentials::Credentials;
 use endpoint::{Endpoint, SendError};
 use long_read::LongRead;
 use simulator::Simulator;
+
+/// The types of `gridseal-protocol` that calls take and return.
+pub mod protocol {
+    pub use ::protocol::{Call, ErrorBody, ErrorDetail, request, response, stream};
+}
 
 /// How long to wait for the next bytes of a response. Longer than the node's own deadline, so that its 504
 /// arrives.
