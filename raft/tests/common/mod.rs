@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use local_cluster::free_address;
 use parking_lot::Mutex;
+use ports::free_address;
 use raft::{
     BoxFuture, Capture, Committed, Config, FileDisk, Payload, PeerAddr, Replica, RestoreError, Role, Service,
     StartOptions, StateMachine, Status, TcpNetwork,

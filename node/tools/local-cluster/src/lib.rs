@@ -7,6 +7,7 @@ mod process;
 mod proxy;
 mod throttle;
 
-pub use cluster_file::{NodeAddresses, cluster_file, free_address};
+pub use cluster_file::{NodeAddresses, cluster_file};
+pub use ports::free_address;
 pub use process::{NodeProcess, NodeSpec, last_log_line, read_log};
 pub use proxy::Proxy;
