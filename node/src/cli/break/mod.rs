@@ -135,7 +135,7 @@ impl Break {
             return Ok(());
         }
 
-        let mut words = vec![self.what.map_or("FAULT".to_owned(), Word::name)];
+        let mut words = vec![self.what.map_or("FAULT", Word::name).to_owned()];
         words.extend(self.nodes.iter().chain(&misplaced).map(|target| match target {
             Target::Node(node) => node.to_string(),
             Target::Leader => "leader".to_owned(),

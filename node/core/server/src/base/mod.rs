@@ -3,5 +3,4 @@
 pub(crate) mod epoch_set;
 pub mod seams;
 
-pub(crate) use gridseal_client::https;
 pub(crate) use protocol::{id_text, stream as stream_protocol};
