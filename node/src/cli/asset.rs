@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ::causes::printed;
 use clap::{Args, Subcommand};
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use ledger::{AssetId, Role};
@@ -114,7 +115,8 @@ impl Add {
         let upstreams = [&rule.from, &rule.to].map(|side| side.as_ref().map(AssetId::as_str));
         if self.upstream.is_some() && upstreams != [self.upstream.as_deref(); 2] {
             return Err(Failure::Refused(format!(
-                "{id} exists with another upstream, and was not changed; `gridseal call asset.upsert --help` describes how to move it"
+                "{id} exists with another upstream, and was not changed; `{}` describes how to move it",
+                printed("call asset.upsert --help")
             )));
         }
 

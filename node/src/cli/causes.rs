@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ::causes::Report;
+use ::causes::{Report, complete};
 use clap::builder::PossibleValuesParser;
 
 use super::{Failure, text};
@@ -37,13 +37,17 @@ pub(super) fn print(reports: &[Report]) {
 /// Repeats the causes that the user has accepted, on standard error.
 pub(super) fn note_accepted(reports: &[Report]) {
     for report in reports {
-        text::note(&format!("accepted {}: {}.", report.name, report.message));
+        text::note(&format!("accepted {}: {}.", report.name, message_of(report)));
     }
 }
 
 /// Prints the causes to standard output, for `--json`.
 pub(super) fn print_json(reports: &[Report]) {
     terminal::outln!("{:#}", serde_json::json!({ "causes": reports }));
+}
+
+fn message_of(report: &Report) -> String {
+    complete(&report.message, &report.mentions)
 }
 
 /// Each name once, in the order of its first cause.
@@ -65,11 +69,20 @@ fn lines(reports: &[Report]) -> Vec<String> {
         let shown = &all[..all.len().min(MAX_PER_NAME)];
 
         for alike in shown.chunk_by(|one, next| one.remedies == next.remedies) {
-            lines.extend(alike.iter().map(|report| format!("{name}: {}.", report.message)));
+            lines.extend(
+                alike
+                    .iter()
+                    .map(|report| format!("{name}: {}.", message_of(report))),
+            );
             for remedy in &alike[0].remedies {
                 let mark = if remedy.commands.is_empty() { '.' } else { ':' };
-                lines.push(format!("  {}{mark}", remedy.advice));
-                lines.extend(remedy.commands.iter().map(|command| format!("    {command}")));
+                lines.push(format!("  {}{mark}", complete(&remedy.advice, &remedy.mentions)));
+                lines.extend(
+                    remedy
+                        .commands
+                        .iter()
+                        .map(|command| format!("    {}", command.printed())),
+                );
             }
         }
         if all.len() > shown.len() {
@@ -127,6 +140,7 @@ mod tests {
             name: name.to_owned(),
             facts: serde_json::Map::new(),
             message: message.to_owned(),
+            mentions: Vec::new(),
             remedies: vec![Remedy::new("Seal").run(Command::new("seal").option("under", name))],
         };
 

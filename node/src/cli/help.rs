@@ -2,13 +2,13 @@
 
 use std::fmt::Write as _;
 
-/// The README's trade, which `up` suggests too.
+/// The arguments of the README's trade, which `up` suggests too.
 pub(super) const TRADE: [&str; 5] = [
-    "gridseal ppa add sun --seller roof --buyer ann --energy 5kWh --price 20ct --from 2025-06-01",
-    "gridseal book roof --fed-in 1.5kWh --at 2025-06-01T12:00",
-    "gridseal book ann --drawn 0.6kWh --at 2025-06-01T12:00",
-    "gridseal seal --at 2025-06-01T12:00",
-    "gridseal bill ann --at 2025-06-01T12:00 --wait",
+    "ppa add sun --seller roof --buyer ann --energy 5kWh --price 20ct --from 2025-06-01",
+    "book roof --fed-in 1.5kWh --at 2025-06-01T12:00",
+    "book ann --drawn 0.6kWh --at 2025-06-01T12:00",
+    "seal --at 2025-06-01T12:00",
+    "bill ann --at 2025-06-01T12:00 --wait",
 ];
 
 /// Each group's heading, and its commands with a summary that fits one line.
@@ -127,7 +127,7 @@ pub(super) fn grouped(command: clap::Command) -> clap::Command {
         "\n{header}A first trade, while `gridseal up` runs in another terminal:{header:#}"
     );
     for line in TRADE {
-        let _ = write!(template, "\n  {line}");
+        let _ = write!(template, "\n  gridseal {line}");
     }
     template += "{after-help}";
 

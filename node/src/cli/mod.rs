@@ -182,9 +182,11 @@ impl From<config::identity::IdentityError> for Failure {
 
 /// Runs the command that the process was started with.
 pub fn main() -> ExitCode {
+    ::causes::set_caller(printed_commands::as_called);
+
     let cli = match parse().or_else(|error| action_help(&error).ok_or(error)) {
         Ok(cli) => cli,
-        Err(help) => return terminal::help::print(&help, printed_commands::as_called),
+        Err(help) => return terminal::help::print(&help, printed_commands::with_program_path),
     };
     let outcome = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(workers())
@@ -201,7 +203,7 @@ pub fn main() -> ExitCode {
         Ok(()) if terminal::output::has_failed() => ExitCode::from(4),
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            terminal::errln!("gridseal: {}", printed_commands::as_called(&failure.to_string()));
+            terminal::errln!("gridseal: {failure}");
             ExitCode::from(failure.code())
         }
     }

@@ -3,12 +3,11 @@
 
 use std::sync::OnceLock;
 
+use ::causes::{Command, printed};
 use config::identity::key_x;
 use gridseal_client::ApiResponse;
 use ledger::{PublicKey, Role, Scope};
 use protocol::id_text::quoted_id;
-
-use super::printed_commands::shell_option;
 
 pub(super) const NEEDS_KEY: &str = "this needs your key: pass --key FILE or set GRIDSEAL_KEY";
 
@@ -45,11 +44,12 @@ fn reword(response: &ApiResponse, key: Option<&PublicKey>, need: Option<&Need>) 
     match response.code() {
         "token_missing" | "unsigned_refused" if key.is_none() => Some(NEEDS_KEY.to_owned()),
         "reader_unknown" | "unknown_signer" => Some(unknown_key(key, need)),
-        "reader_revoked" | "signer_revoked" => Some(
-            "this key was revoked. Make another with `gridseal keys new FILE`, and have the admins give it its roles with \
-             `gridseal role grant`"
-                .to_owned(),
-        ),
+        "reader_revoked" | "signer_revoked" => Some(format!(
+            "this key was revoked. Make another with `{}`, and have the admins give it its roles with \
+             `{}`",
+            printed("keys new FILE"),
+            printed("role grant")
+        )),
         "missing_role" => missing_role(response, key, need),
         _ => None,
     }
@@ -60,9 +60,10 @@ fn unknown_key(key: Option<&PublicKey>, need: Option<&Need>) -> String {
 
     let Some(Need { role, scope }) = need else {
         return format!(
-            "{FINDING}. If it is the right key, the admins can grant it one with `{}`, {SCOPE_MEANS}. `gridseal role grant --help` \
+            "{FINDING}. If it is the right key, the admins can grant it one with `{}`, {SCOPE_MEANS}. `{role_grant}` \
              lists the roles",
-            grant_command("ROLE", None, key)
+            grant_command("ROLE", None, key),
+            role_grant = printed("role grant --help")
         );
     };
     let assets = scope
@@ -122,9 +123,9 @@ pub(super) fn how_to_grant(role: Role, scope: Option<&str>, key: Option<&PublicK
 
 fn grant_command(role: &str, scope: Option<&str>, key: Option<&PublicKey>) -> String {
     let key = key.map_or("PUBLIC_KEY".to_owned(), key_x);
-    format!(
-        "gridseal role grant {role} {} {}",
-        shell_option("to", &key),
-        shell_option("on", scope.unwrap_or("SCOPE"))
-    )
+    Command::new("role grant")
+        .operand(role)
+        .option("to", key)
+        .option("on", scope.unwrap_or("SCOPE"))
+        .printed()
 }

@@ -5,7 +5,7 @@ use std::io::Read as _;
 use std::path::Path;
 use std::time::Duration;
 
-use ::causes::{Accepted, Cause as _};
+use ::causes::{Accepted, Cause as _, printed};
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use config::identity::{self, key_x};
@@ -186,9 +186,10 @@ impl Change {
             return Ok(());
         }
         Err(Failure::Refused(format!(
-            "{} has no grant of {}. The other admins may have revoked it already; `gridseal role list` shows the grants in force",
+            "{} has no grant of {}. The other admins may have revoked it already; `{role_list}` shows the grants in force",
             self.to,
-            self.describe(&unknown.join(" or "))
+            self.describe(&unknown.join(" or ")),
+            role_list = printed("role list")
         )))
     }
 

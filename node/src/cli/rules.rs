@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use ::causes::printed;
 use clap::{Args, Subcommand};
 use config::Cluster;
 use config::identity::{self, IdentityError};
@@ -82,8 +83,9 @@ impl FirstRules {
         match self.rules {
             Some(asked) if asked != founded_with => Err(Failure::Usage(format!(
                 "--rules {asked}: {} exists and starts the cluster with rules {founded_with}. Omit the option, or create a new \
-                 cluster with --data DIR; `gridseal rules adopt` moves a running one to newer rules",
-                identity::genesis_path(data).display()
+                 cluster with --data DIR; `{rules_adopt}` moves a running one to newer rules",
+                identity::genesis_path(data).display(),
+                rules_adopt = printed("rules adopt")
             ))),
             _ => Ok(()),
         }
@@ -120,7 +122,8 @@ fn alternatives(data: &Path, cluster: &Cluster) -> String {
     });
     if has_new_nodes {
         format!(
-            "{start_over}. To keep the ledger, give each new node `genesis = false`, and add it to the running cluster with `gridseal member add`"
+            "{start_over}. To keep the ledger, give each new node `genesis = false`, and add it to the running cluster with `{}`",
+            printed("member add")
         )
     } else {
         start_over.to_owned()
@@ -195,7 +198,10 @@ pub(super) fn hint(rules: &RulesStatus) -> String {
             )
         }
         _ => {
-            format!("{reason} All nodes support rules {newest}; to adopt them: gridseal rules adopt {newest}")
+            format!(
+                "{reason} All nodes support rules {newest}; to adopt them: {}",
+                ::causes::Command::new("rules adopt").operand(newest).printed()
+            )
         }
     }
 }

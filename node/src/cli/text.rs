@@ -3,16 +3,15 @@
 use terminal::printable;
 
 use super::Failure;
-use super::printed_commands::as_called;
 
-/// Prints a line to standard error, with its commands completed.
+/// Prints a line to standard error.
 pub(in crate::cli) fn note(line: &str) {
-    terminal::errln!("{}", printable(&as_called(line)));
+    terminal::errln!("{}", printable(line));
 }
 
-/// Prints a line that may contain commands and other parties' ids to standard output.
+/// Prints a line that may contain other parties' ids to standard output.
 pub(in crate::cli) fn say(line: &str) {
-    terminal::outln!("{}", printable(&as_called(line)));
+    terminal::outln!("{}", printable(line));
 }
 
 /// The same failure with a printable message, which keeps its line breaks.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use causes::printed;
 use ed25519_dalek::SigningKey;
 use hyper::header::HeaderValue;
 use ledger::base::canonical::Canonical as _;
@@ -75,9 +76,10 @@ impl Client {
 
 pub(crate) fn bearer(token: &str) -> Result<HeaderValue, Error> {
     let mut value = HeaderValue::try_from(format!("Bearer {token}")).map_err(|_| {
-        Error::Impossible(
-            "the token has characters that no token has; `gridseal token` prints one".to_owned(),
-        )
+        Error::Impossible(format!(
+            "the token has characters that no token has; `{}` prints one",
+            printed("token")
+        ))
     })?;
     value.set_sensitive(true);
     Ok(value)

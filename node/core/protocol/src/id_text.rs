@@ -3,8 +3,6 @@
 
 use std::fmt::{Display, Write as _};
 
-
-
 /// Characters that have no appearance and no use in a name: zero-width spaces, fillers, and marks of the
 /// writing direction.
 pub fn is_invisible(c: char) -> bool {

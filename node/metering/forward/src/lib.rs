@@ -23,6 +23,7 @@ mod tls;
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::printed;
 use gridseal_client::Client;
 use ledger::crypto::digest::digest;
 use parking_lot::Mutex;
@@ -138,10 +139,12 @@ fn check_directions(config: &Config, site: &Site) -> Result<(), Error> {
     Err(Error::Config(format!(
         "{} was recorded with `direction = \"{}\"` until {}, and the file now has the opposite. Change it back or, if it was wrong, \
          use a new `data` folder and correct the booked totals with \
-         `gridseal call balancing.setSettlement meterId=METER epoch=EPOCH label=LABEL drawn=WH`",
+         `{call_balancing}`",
         input::name(old),
         if old.is_fed_in { "fed-in" } else { "drawn" },
-        clock::show(site.newest_ms(register).unwrap_or(0))
+        clock::show(site.newest_ms(register).unwrap_or(0)),
+        call_balancing =
+            printed("call balancing.setSettlement meterId=METER epoch=EPOCH label=LABEL drawn=WH")
     )))
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use causes::printed;
 use serde::{Deserialize, Serialize};
 
 use crate::base::advice::Syntax;
@@ -185,8 +186,9 @@ impl Layout {
             .map(|table| table.headings.iter().collect::<BTreeSet<_>>());
         let Some(nearest) = saved.min_by_key(|saved| saved.symmetric_difference(&found).count()) else {
             return Error::Unreadable(format!(
-                "line {line}: strict reading needs a layout for this table. Save one with `gridseal import --save-layout layout.toml FILE`, \
-check it, and pass it with --layout, or as layout = \"layout.toml\" in a community's `files`"
+                "line {line}: strict reading needs a layout for this table. Save one with `{}`, \
+                 check it, and pass it with --layout, or as layout = \"layout.toml\" in a community's `files`",
+                printed("import --save-layout layout.toml FILE")
             ));
         };
         let new = found
@@ -211,7 +213,8 @@ pub(crate) fn changed(line: u64, how: &str) -> Error {
     Error::broken(
         line,
         format!(
-            "the file has changed shape: {how}. If that is right, save a new layout with `gridseal import --save-layout`"
+            "the file has changed shape: {how}. If that is right, save a new layout with `{}`",
+            printed("import --save-layout")
         ),
     )
 }

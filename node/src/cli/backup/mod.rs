@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use ::causes::Command;
 use admin::backup::acknowledged::Acknowledged;
 use admin::backup::host_files::HostFiles;
 use admin::backup::staging::{self, Staging};
@@ -23,7 +24,7 @@ use serde_json::json;
 use terminal::{errln, outln};
 
 use self::repair::Repairer;
-use super::printed_commands::{as_called, quoted};
+use super::printed_commands::quoted;
 use super::support::dial_out::Unelectable;
 use super::support::disk_source::Manifest;
 use super::support::local_nodes::{self, at};
@@ -164,17 +165,16 @@ impl Backup {
                 manifest.node,
                 unelectable.other_host()
             );
-            let restore = as_called(&format!("gridseal recover --from {}", quoted(&to)));
-            outln!("To restore it there: {restore}");
+            let restore = Command::new("recover").option("from", &to);
+            outln!("To restore it there: {}", restore.printed());
             if let Some(server) = unelectable.server() {
                 outln!("If that host has no admin's key, run the command here with --id {server}.");
             }
             return;
         }
 
-        let options = cluster_file::options(&self.place);
-        let restore = as_called(&format!("gridseal recover --from {}{options}", quoted(&to)));
-        outln!("To restore it: {restore}");
+        let restore = cluster_file::at_place(Command::new("recover").option("from", &to), &self.place);
+        outln!("To restore it: {}", restore.printed());
     }
 
     /// Fails with this reason, or only warns if a stale backup was asked for.

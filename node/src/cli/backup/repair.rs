@@ -83,7 +83,7 @@ impl Repairer<'_> {
 
             let is_temporary = matches!(response.code(), "outcome_unknown" | "expired" | "busy");
             if !is_temporary || !poll.again().await {
-                return Err(Failure::Refused(response.message().to_owned()));
+                return Err(Failure::Refused(response.printed_message()));
             }
         }
     }

@@ -1,6 +1,6 @@
 //! Says why a bill can't be sent yet, and what the user can do about it.
 
-use causes::{Remedy, Report};
+use ::causes::{Command, Message, Remedy, Report, message};
 use gridseal_client::Client;
 use ledger::NodeId;
 use proofs::bill::{Bill, Proof, Unconfirmed};
@@ -15,11 +15,7 @@ use super::{swapped_parties, wrong_direction};
 use crate::cli::support::{certificate, held, seal_right};
 use crate::cli::text;
 
-const GET_SIGNATURES: &str =
-    "If that lasts, `gridseal status` shows which nodes are stopped, cut off or have an alarm";
 const SEND_VALUES: &str = "The market's fills also wait for meter values, so send those. For a meter that is gone, send 0, or repeat its last register reading with a later time";
-
-const ENDORSE: &str = "Nodes or keys have changed, so the admins have to run `gridseal member endorse`";
 
 /// The maximum number of notes that are printed.
 const MAX_NOTES: usize = 20;
@@ -57,7 +53,9 @@ pub(super) async fn sharpen_remedies(client: &Client, proof: &Proof, reports: &m
 pub(super) async fn obstacles(client: &Client, proof: &Proof, bill: &Bill) -> Vec<String> {
     let obstacles = [
         not_final(client, proof, bill).await,
-        unconfirmed(client, bill).await.map(|report| report.in_one_line()),
+        unconfirmed(client, bill)
+            .await
+            .map(|report| report.in_one_line().printed()),
     ];
     obstacles.into_iter().flatten().collect()
 }
@@ -89,7 +87,7 @@ pub(super) async fn not_final(client: &Client, proof: &Proof, bill: &Bill) -> Op
             || "A seal waits for the signatures of more nodes".to_owned(),
             certificate::sentence,
         );
-        sentences.extend([awaited, GET_SIGNATURES.to_owned()]);
+        sentences.extend([awaited, get_signatures().printed()]);
     }
     if let Some((epoch, asset)) = bill.first_hold() {
         sentences.push(lift_hold(client, asset, epoch, epoch_ms).await);
@@ -118,10 +116,7 @@ pub(super) fn how_to_seal(bill: &Bill, may_seal: bool, epoch_ms: u64) -> String 
 /// read.
 async fn lift_hold(client: &Client, asset: Option<&str>, epoch: u64, epoch_ms: u64) -> String {
     let seal = if seal_right::may_seal(client).await {
-        format!(
-            "`gridseal seal {}`",
-            epoch_text::period_options(epoch, epoch, epoch_ms)
-        )
+        format!("`{}`", epoch_text::seal_command(epoch, epoch, epoch_ms).printed())
     } else {
         format!(
             "Sealing the epoch at {}, which {} can do,",
@@ -153,11 +148,11 @@ pub(super) async fn unconfirmed(client: &Client, bill: &Bill) -> Option<Report> 
     let (finding, remedy) = match bill.why_unconfirmed()? {
         Unconfirmed::Unlinked => (
             "the signers' keys can't be traced to the genesis file".to_owned(),
-            ENDORSE.to_owned(),
+            endorse(),
         ),
         Unconfirmed::Earlier => (
             "too few nodes confirmed the earlier bill".to_owned(),
-            "Waiting won't change that. Unless you sent that bill, give --since a confirmed proof".to_owned(),
+            "Waiting won't change that. Unless you sent that bill, give --since a confirmed proof".into(),
         ),
         Unconfirmed::TooFew(signers) => {
             let responses = client
@@ -176,22 +171,36 @@ pub(super) async fn unconfirmed(client: &Client, bill: &Bill) -> Option<Report> 
         }
     };
 
-    let message = format!("{finding}, so `gridseal verify` refuses this bill");
+    let message = message!("{finding}, so `{verify}` refuses this bill"; verify = Command::new("verify"));
     Some(Report::of(&TooFewSigners {}, message).remedy(Remedy::new(remedy)))
 }
 
+fn get_signatures() -> Message {
+    message!(
+        "If that lasts, `{status}` shows which nodes are stopped, cut off or have an alarm";
+        status = Command::new("status")
+    )
+}
+
+fn endorse() -> Message {
+    message!(
+        "Nodes or keys have changed, so the admins have to run `{endorse}`";
+        endorse = Command::new("member endorse")
+    )
+}
+
 /// Explains missing signatures by the statuses of those that responded, out of `asked` nodes.
-fn why_too_few(signers: &[NodeId], statuses: &[Status], asked: usize) -> String {
+fn why_too_few(signers: &[NodeId], statuses: &[Status], asked: usize) -> Message {
     // The client may know only one node, so rely on a signer's view of the others.
     let Some(view) = statuses
         .iter()
         .max_by_key(|status| (signers.contains(&status.node), status.applied))
     else {
-        return GET_SIGNATURES.to_owned();
+        return get_signatures();
     };
     let missing = Vec::from_iter(view.voters.iter().copied().filter(|node| !signers.contains(node)));
     if missing.is_empty() {
-        return ENDORSE.to_owned();
+        return endorse();
     }
     let is_down = |node: &NodeId| {
         // The members notice a stopped node only with their next probe.
@@ -202,11 +211,12 @@ fn why_too_few(signers: &[NodeId], statuses: &[Status], asked: usize) -> String 
                 .is_some_and(|member| member.unreachable.is_some())
     };
     match &Vec::from_iter(missing.iter().copied().filter(is_down))[..] {
-        [] => format!("No signature came from {}. {GET_SIGNATURES}", named(&missing)),
-        down => format!(
-            "Start or reconnect {}, which {} down or cut off; `gridseal status` has the details",
+        [] => message!("No signature came from {}. {advice}", named(&missing); advice = get_signatures()),
+        down => message!(
+            "Start or reconnect {}, which {} down or cut off; `{status}` has the details",
             named(down),
-            if down.len() == 1 { "is" } else { "are" }
+            if down.len() == 1 { "is" } else { "are" };
+            status = Command::new("status")
         ),
     }
 }

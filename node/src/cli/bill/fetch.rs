@@ -56,8 +56,8 @@ async fn call<Body: DeserializeOwned>(
         if response.code() == "unknown_parameter" {
             return Ok(None);
         }
-        if let (422, Some(refusal)) = (response.status, response.refusal()) {
-            return Err(Failure::Usage(refusal.message));
+        if response.status == 422 && response.refusal().is_some() {
+            return Err(Failure::Usage(response.printed_message()));
         }
         response.ok(&request.action)?;
     }

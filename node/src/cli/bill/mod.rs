@@ -282,6 +282,7 @@ impl Command {
         warn_of_epoch_numbers(client, &proof.period, proof.genesis.epoch_ms).await;
         advice::print_notes(&notes);
         if let Some(why) = bill.why_no_amount() {
+            let why = ::causes::complete(why, &proofs::bill::mentions());
             text::note(&format!("warning: {why}"));
         }
 

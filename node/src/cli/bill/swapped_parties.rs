@@ -178,8 +178,8 @@ impl Replacement<'_> {
             "If so, replace it by running these in order. If one waits for the other party, go on once that has approved it"
         };
         Remedy {
-            advice: advice.to_owned(),
             commands: self.commands(),
+            ..Remedy::new(advice)
         }
     }
 

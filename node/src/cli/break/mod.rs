@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use ::causes::{Command, printed};
 use clap::Args;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request;
@@ -135,31 +136,35 @@ impl Break {
             return Ok(());
         }
 
-        let mut words = vec![self.what.map_or("FAULT", Word::name).to_owned()];
-        words.extend(self.nodes.iter().chain(&misplaced).map(|target| match target {
+        let nodes = self.nodes.iter().chain(&misplaced).map(|target| match target {
             Target::Node(node) => node.to_string(),
             Target::Leader => "leader".to_owned(),
-        }));
-        words.extend(self.ms.map(|ms| format!("--ms {ms}")));
+        });
+        let fault = Command::new("break").operand(self.what.map_or("FAULT".to_owned(), Word::name));
+        let meant = nodes.fold(fault, Command::operand).optional("ms", self.ms);
         Err(Failure::Usage(format!(
-            "--node takes an address to contact. Name the node after the fault, as in `gridseal break {}`",
-            words.join(" ")
+            "--node takes an address to contact. Name the node after the fault, as in `{}`",
+            meant.printed()
         )))
     }
 
     fn check_node_count(&self) -> Result<(), Failure> {
         let message = match (self.what, self.nodes.len()) {
             (Some(Word::Fault(kind)), 0) if is_remedy(kind) => return Ok(()),
-            (Some(word), 0) => &format!(
-                "a fault needs a node: add its id, or `leader`, as in `gridseal break {} leader`",
-                word.name()
+            (Some(word), 0) => format!(
+                "a fault needs a node: add its id, or `leader`, as in `{}`",
+                Command::new("break")
+                    .operand(word.name())
+                    .operand("leader")
+                    .printed()
             ),
-            (Some(Word::Fault(kind)), 3..) if applies_to_links(kind) => {
-                "expected one node, or the two ends of a link; to cut several nodes off, use `gridseal break partition`"
-            }
+            (Some(Word::Fault(kind)), 3..) if applies_to_links(kind) => format!(
+                "expected one node, or the two ends of a link; to cut several nodes off, use `{}`",
+                printed("break partition")
+            ),
             _ => return Ok(()),
         };
-        Err(Failure::Usage(message.to_owned()))
+        Err(Failure::Usage(message))
     }
 
     /// The requests that the command line asks for. `nodes` are those that it names.
@@ -204,9 +209,12 @@ impl Break {
     }
 
     async fn find_leader(&self, client: &Client) -> Result<u64, Failure> {
-        let message = "the cluster has no leader that a majority has confirmed; name a node by its id, or run `gridseal break mend`";
+        let message = format!(
+            "the cluster has no leader that a majority has confirmed; name a node by its id, or run `{}`",
+            printed("break mend")
+        );
         let leader = leader::wait_within(client, TIMEOUT).await?.status.leader;
-        let leader = leader.ok_or_else(|| Failure::Unavailable(message.to_owned()))?;
+        let leader = leader.ok_or(Failure::Unavailable(message))?;
 
         if !self.json {
             outln!("The leader was node {leader}.");
@@ -294,8 +302,9 @@ async fn await_restart(client: &Client, position: usize, node: u64) -> Result<()
     while !takes_faults(client, position).await {
         if !poll.again().await {
             return Err(Failure::Unavailable(format!(
-                "node {node} hasn't restarted within {} s; see the terminal of `gridseal up`",
-                RESTART.as_secs()
+                "node {node} hasn't restarted within {} s; see the terminal of `{up}`",
+                RESTART.as_secs(),
+                up = printed("up")
             )));
         }
     }
@@ -310,8 +319,9 @@ async fn await_stop(client: &Client, position: usize, node: u64) -> Result<(), F
     while client::check_listening(&addresses).await.is_ok() || is_stopping(client, node).await {
         if !poll.again().await {
             return Err(Failure::Unavailable(format!(
-                "node {node} hasn't stopped within {} s; see the terminal of `gridseal up`",
-                RESTART.as_secs()
+                "node {node} hasn't stopped within {} s; see the terminal of `{up}`",
+                RESTART.as_secs(),
+                up = printed("up")
             )));
         }
     }

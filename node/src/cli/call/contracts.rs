@@ -1,12 +1,14 @@
 //! Shows the notes on writes to contracts. A node sees only the action of a signed request, so the rest of it
 //! is reviewed here.
 
+use ::causes::{Command, Message, complete};
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use protocol::Call as _;
 use protocol::input::{Json, parse};
 use protocol::request::{contract, meritorder};
 use protocol::response::books::contract::Contract;
 use protocol::review::{SentContracts, boundary_note};
+use serde::Deserialize as _;
 
 use super::write_notes::{fetch_clock, items};
 use crate::cli::support::ppas;
@@ -20,13 +22,21 @@ async fn ignored_edits(client: &Client, request: &ApiRequest, order: &[Contract]
         return Vec::new();
     };
     let sent = fields.get("mol").map(SentContracts::of).unwrap_or_default();
-    let mut notes: Vec<String> = order.iter().filter_map(|item| sent.status_note(item)).collect();
+    let mut notes: Vec<String> = order
+        .iter()
+        .filter_map(|item| sent.status_note(item))
+        .map(|note| note.printed())
+        .collect();
 
     if !sent.is_empty()
         && let Some(Ok(asset)) = fields.get("assetId").map(parse::asset)
     {
         match ppas::of(client, Some(asset.as_str())).await {
-            Ok(ppas) => notes.extend(ppas.iter().filter_map(|ppa| sent.terms_note(ppa))),
+            Ok(ppas) => notes.extend(
+                ppas.iter()
+                    .filter_map(|ppa| sent.terms_note(ppa))
+                    .map(|note| note.printed()),
+            ),
             // The order is signed already, so a failed read mustn't fail the command.
             Err(_) => notes.push(
                 "the terms in `mol` are ignored, and couldn't be compared with the contracts".to_owned(),
@@ -44,9 +54,14 @@ pub(super) async fn notes(client: &Client, request: &ApiRequest, answer: &ApiRes
         if answer.is_ok() && client.signer().is_some() {
             notes = ignored_edits(client, request, &order).await;
         }
-        notes.extend(order.into_iter().filter_map(|item| item.note));
+        notes.extend(
+            order
+                .iter()
+                .filter_map(|item| Some(complete(item.note.as_deref()?, &item.mentions))),
+        );
     } else if action.starts_with("contract.") {
-        notes.extend(answer.body["note"].as_str().map(str::to_owned));
+        let mentions = Vec::<Command>::deserialize(&answer.body["mentions"]).unwrap_or_default();
+        notes.extend(answer.body["note"].as_str().map(|note| complete(note, &mentions)));
     }
     let creates = [
         contract::Add::NAME,
@@ -55,7 +70,7 @@ pub(super) async fn notes(client: &Client, request: &ApiRequest, answer: &ApiRes
     ]
     .contains(&action);
     if creates && answer.is_ok() && client.signer().is_some() {
-        notes.extend(ends_on_boundary(request, answer).await);
+        notes.extend(ends_on_boundary(request, answer).await.map(|note| note.printed()));
     }
     if notes.len() > MAX_NOTES {
         let more = notes.drain(MAX_NOTES..).count();
@@ -64,7 +79,7 @@ pub(super) async fn notes(client: &Client, request: &ApiRequest, answer: &ApiRes
     notes.iter().map(|note| format!("note: {note}")).collect()
 }
 
-async fn ends_on_boundary(request: &ApiRequest, answer: &ApiResponse) -> Option<String> {
+async fn ends_on_boundary(request: &ApiRequest, answer: &ApiResponse) -> Option<Message> {
     let items = items(request.body.as_deref()?);
     items.iter().find(|item| item["valid_until"].is_string())?;
     let epoch_ms = fetch_clock(answer).await?.epoch_ms.cast_signed();

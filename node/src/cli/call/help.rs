@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use ::causes::{Command, printed};
 use protocol::input::suggest::nearest;
 use protocol::request;
 use protocol::spec::Param;
@@ -13,10 +14,14 @@ use super::units;
 pub(super) fn of(action: &str) -> Result<String, String> {
     let spec = request::find(action).ok_or_else(|| unknown(action))?;
     let mut parts = vec![spec.about.to_owned()];
+    let call = Command::new("call").operand(action);
     parts.push(match (spec.body.is_list(), spec.params.is_empty()) {
-        (true, _) => format!("Usage: gridseal call {action} @FILE\n\nThe file is a JSON list of objects with these fields, without units."),
-        (false, true) => format!("Usage: gridseal call {action}"),
-        (false, false) => format!("Usage: gridseal call {action} NAME=VALUE..."),
+        (true, _) => format!(
+            "Usage: {}\n\nThe file is a JSON list of objects with these fields, without units.",
+            call.operand("@FILE").printed()
+        ),
+        (false, true) => format!("Usage: {}", call.printed()),
+        (false, false) => format!("Usage: {}", call.operand("NAME=VALUE...").printed()),
     });
     for (heading, required) in [("Required", true), ("Optional", false)] {
         let params = spec.params.iter().filter(|param| param.required == required);
@@ -38,7 +43,10 @@ pub(super) fn of(action: &str) -> Result<String, String> {
     if !legend.is_empty() && !spec.body.is_list() {
         parts.push(Vec::from_iter(legend).join("\n"));
     }
-    parts.push("`gridseal call --help` lists the options that all actions share.".to_owned());
+    parts.push(format!(
+        "`{}` lists the options that all actions share.",
+        printed("call --help")
+    ));
     Ok(parts.join("\n\n"))
 }
 

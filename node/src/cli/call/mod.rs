@@ -13,7 +13,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::{Accepted, Cause as _};
+use ::causes::{Accepted, Cause as _, printed};
 use clap::Args;
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use hyper::body::Bytes;
@@ -27,7 +27,6 @@ use terminal::help::fitted;
 use terminal::output;
 
 use super::grants::{KeptGrant, Revocation};
-use super::printed_commands::as_called;
 use super::support::admin::BACKUP_WARNING;
 use super::support::client::{Credentials, check_listening};
 pub(super) use super::support::client::{addresses, print, random_key};
@@ -108,13 +107,16 @@ impl Call {
             && let Some(action) = &self.action
         {
             let help = help::of(action).map_err(Failure::Usage)?;
-            return output::print_text(fitted(&as_called(&help), output::Stream::Out))
+            return output::print_text(fitted(&help, output::Stream::Out))
                 .map_err(|error| Failure::Broken(format!("standard output: {error}")));
         }
         if self.action.is_none() && !self.pipe {
             output::print_text(fitted(&help::list(), output::Stream::Out))
                 .map_err(|error| Failure::Broken(format!("standard output: {error}")))?;
-            text::note("`gridseal call ACTION --help` describes an action and its parameters.");
+            text::note(&format!(
+                "`{}` describes an action and its parameters.",
+                printed("call ACTION --help")
+            ));
             return Ok(());
         }
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
@@ -248,8 +250,7 @@ fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
         }
         "access.replaceKey" | "access.setAdmins" if answer.is_ok() => Some(BACKUP_WARNING.to_owned()),
         "access.replaceKey" | "access.revoke" if matches!(answer.code(), "unknown_key" | "unknown_grant") => Some(
-            "If the other admins have already made this change, your signature isn't needed. Check who has the rights now with: \
-             gridseal role list".to_owned(),
+            format!("If the other admins have already made this change, your signature isn't needed. Check who has the rights now with: {}", printed("role list")),
         ),
         "access.revoke" if is_dated() => Some(
             "The role is revoked already. Only the removal of its assets from the group waits.".to_owned(),
@@ -282,8 +283,11 @@ fn ignored(last: &CounterReading) -> String {
         Some(Ignored::Lower) => ("is lower than", exchange),
         Some(Ignored::NotNewer) => (
             "is not newer than",
-            ". To correct the time before that, import the stored readings: `gridseal import FILE --counter \
-             --replace-label virtual_1 --replace-label virtual_2`",
+            &format!(
+                ". To correct the time before that, import the stored readings: \
+                 `{}`",
+                printed("import FILE --counter --replace-label virtual_1 --replace-label virtual_2")
+            ),
         ),
         None => ("is lower or not newer than", exchange),
     };

@@ -12,7 +12,6 @@ use serde_json::{Value, json};
 
 use super::{JSON, notes};
 use crate::cli::Failure;
-use crate::cli::printed_commands::as_called;
 use crate::cli::support::client::print;
 use server::api;
 
@@ -47,23 +46,15 @@ fn read_line() -> Result<Option<String>, Failure> {
 async fn call(client: &Client, request: &ApiRequest) -> Value {
     let mut answer = match client.call(0, request).await.map_err(Failure::from) {
         Ok(answer) => answer,
-        Err(failure) => return json!({"exit_code": failure.code(), "message": describe(&failure)}),
+        Err(failure) => return json!({"exit_code": failure.code(), "message": failure.to_string()}),
     };
     let notes = notes(&request.action, &answer);
-    let mut lines = Vec::from_iter(
-        notes
-            .iter()
-            .map(|note| terminal::printable(&as_called(note)).into_owned()),
-    );
+    let mut lines = Vec::from_iter(notes.iter().map(|note| terminal::printable(note).into_owned()));
     let refusal = (!answer.is_ok()).then(|| answer.clone().ok(&request.action));
     let refusal = refusal.and_then(Result::err).map(Failure::from);
-    lines.extend(refusal.as_ref().map(describe));
+    lines.extend(refusal.as_ref().map(Failure::to_string));
     let exit_code = refusal.as_ref().map_or(0, Failure::code);
     let mut result = json!({"exit_code": exit_code, "message": lines.join("\n"), "status": answer.status});
     result["body"] = answer.body.take();
     result
-}
-
-fn describe(failure: &Failure) -> String {
-    as_called(&failure.to_string())
 }

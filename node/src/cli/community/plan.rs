@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use ::causes::Command;
 use clap::Args;
 use community::layout::{Observed, Plan};
 use community::{SeriesSet, Stored as _};
@@ -14,7 +15,6 @@ use protocol::response::books::community::CommunityLayout;
 use super::shared::{FILE, Session, Target};
 use super::wording::some_of;
 use super::{changes, directions};
-use crate::cli::printed_commands::{command_line, shell_option};
 pub(super) use crate::cli::text::say;
 use crate::cli::{Failure, refusals, text};
 
@@ -51,14 +51,11 @@ impl Command {
 
 /// A subcommand for the same file and variant.
 pub(super) fn command(session: &Session, name: &str) -> String {
-    let variant = session.operation.variant.as_deref();
-    let options = variant.map(|variant| shell_option("variant", variant));
-    let file = session.file.to_string_lossy();
-    command_line(
-        &format!("community {name}"),
-        &[&file],
-        &options.unwrap_or_default(),
-    )
+    Command::new("community")
+        .operand(name)
+        .operand(session.file.display())
+        .optional("variant", session.operation.variant.as_deref())
+        .printed()
 }
 
 /// How to get the role that `apply` needs.
@@ -172,8 +169,11 @@ impl Comparison {
         say(&format!("Must sign: {author}"));
         for action in &self.plan.approvals {
             say(&format!(
-                "Must sign after `apply`: {admins} of the admins, with: gridseal approve {} --key data/admin.key",
-                action.digest()
+                "Must sign after `apply`: {admins} of the admins, with: {}",
+                Command::new("approve")
+                    .operand(action.digest())
+                    .option("key", "data/admin.key")
+                    .printed()
             ));
         }
     }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ::causes::printed;
 use gridseal_client::Client;
 use protocol::request::cluster::Blocks;
 use protocol::response::books::audit::Block;
@@ -52,8 +53,9 @@ pub(super) async fn compare(client: &Client) -> Result<Chain, Failure> {
             .collect();
         if !poll.again().await {
             return Err(Failure::Unavailable(format!(
-                "of {longest} blocks only {far:?} are certified on the nodes after {} s; `gridseal status` shows more",
-                TIMEOUT.as_secs()
+                "of {longest} blocks only {far:?} are certified on the nodes after {} s; `{status}` shows more",
+                TIMEOUT.as_secs(),
+                status = printed("status")
             )));
         }
         waiting.on(&format!(

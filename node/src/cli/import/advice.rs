@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use ::causes::Command;
 use formatting::abridged_list;
 use import::Window;
 use terminal::thousands;
 
 use super::EPOCH_MS;
-use crate::cli::printed_commands::shell_option;
 use crate::cli::support::seal_right;
 
 /// The number of meters or labels that a list names.
@@ -68,10 +68,15 @@ pub(super) fn labels(window: &Window) -> String {
 /// Says that an import doesn't replace all that these meters had. `None` without any meter.
 pub(super) fn remaining_values(meters: &BTreeSet<Arc<str>>) -> Option<String> {
     let first = meters.first()?;
-    let clear = shell_option("clear", if meters.len() == 1 { first } else { "METER" });
+    let clear = Command::new("import")
+        .option("clear", if meters.len() == 1 { first } else { "METER" })
+        .option("from", "DAY")
+        .option("to", "DAY")
+        .option("zone", "ZONE")
+        .printed();
     Some(format!(
-        "note: {} had other values, and those outside these files remain. If an earlier import was wrong, run `gridseal import {clear} --from DAY \
-         --to DAY --zone ZONE` for its whole period, and then import all right files of that period",
+        "note: {} had other values, and those outside these files remain. If an earlier import was wrong, run `{clear}` \
+         for its whole period, and then import all right files of that period",
         abridged_list(meters.iter(), MAX_NAMED)
     ))
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use causes::{Command, Remedy, Report};
+use ::causes::{Command, Remedy, Report, printed};
 use formatting::{abridged_list, plural};
 use import::{
     Cause, Extent, LabelFate, Namesakes, Overruled, PartialChange, Precedence, Question, Reversal, Source,
@@ -183,7 +183,9 @@ pub(super) fn question(question: &Question) -> (String, String) {
         }
         Question::OtherSource { label, drawn, source } => {
             let origin = match source {
-                Source::Forwarder => "which `gridseal forward` books for the meter's own flow",
+                Source::Forwarder => {
+                    &format!("which `{}` books for the meter's own flow", printed("forward"))
+                }
                 Source::Readings => "perhaps from register readings (metering.updateReading)",
                 Source::Client => "perhaps from another client",
             };

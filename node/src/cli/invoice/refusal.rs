@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use ::causes::complete;
 use books::files;
 use books::invoices::{Conflict, Error, Outdated, Reason};
 use formatting::list;
@@ -17,7 +18,10 @@ pub(super) fn of_error(error: &Error, proof: &Path, letterhead: &Path) -> Failur
     let proof = proof.display();
     let unfit = |advice: &str| Failure::Refused(format!("{proof}: {error}. {advice}"));
     match error {
-        Error::Invalid(_) | Error::NoAmount(_) => Failure::Refused(format!("{proof}: {error}")),
+        Error::Invalid(_) | Error::NoAmount(_) => {
+            let why = complete(&error.to_string(), &proofs::bill::mentions());
+            Failure::Refused(format!("{proof}: {why}"))
+        }
         Error::NotFinal(_) => unfit(&format!("Seal its period, and make it {AGAIN}")),
         Error::Draft => unfit("Make it again without --draft"),
         Error::Unconfirmed => unfit(&format!("Make it {AGAIN}")),

@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 
+use ::causes::Command;
 use clap::Args;
 use config::identity::card::{Card, Founders, SignedCard};
 use config::identity::host_certificate::{HostCertificate, https_files};
@@ -13,7 +14,6 @@ use ledger::state::rules_version::NEWEST;
 use terminal::{errln, outln};
 
 use crate::cli::Failure;
-use crate::cli::printed_commands::as_called;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::{self, MemberFiles};
 use crate::cli::support::{cards, cluster_file, dial_out};
@@ -163,7 +163,7 @@ impl MakeCard {
             data.display()
         );
         if let Some((_, steps)) = renewal {
-            errln!("{}", as_called(&steps));
+            errln!("{steps}");
         }
         Ok(())
     }
@@ -251,8 +251,8 @@ impl MakeCard {
             "Their commands reach your node again"
         };
         steps += &format!(
-            "{effect} once they have run: gridseal member add CARD --id {}",
-            own.id
+            "{effect} once they have run: {}",
+            Command::new("member add CARD").option("id", own.id).printed()
         );
         if (&own.api, &own.peer) != (&signed.card.api, &signed.card.peer) {
             steps += "\nThe node's addresses have changed, so restart it. A majority of the admins, which may include you, must run that command.";

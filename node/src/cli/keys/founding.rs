@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use ::causes::printed;
 use clap::Args;
 use config::Cluster;
 use config::identity::card::{Card, Founders, SignedCard};
@@ -12,7 +13,6 @@ use proofs::table;
 use terminal::{errln, outln};
 
 use crate::cli::founding_zone::{self, UTC};
-use crate::cli::printed_commands::as_called;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::MemberFiles;
 use crate::cli::support::{cards, dial_out, fixed_settings};
@@ -195,7 +195,7 @@ fn warn_of_card(card: &Card, id: NodeId, problem: &str) {
     errln!(
         "warning: the card of {:?} {problem}. To reach its node, get that party's renewed card, and run: {} CARD --id {id}",
         card.name,
-        as_called("gridseal member add")
+        printed("member add")
     );
 }
 
@@ -237,12 +237,7 @@ fn report(founders: &Founders, genesis: &Genesis, own: Option<NodeId>) {
     outln!("\nFingerprint: {}", cards::fingerprint(genesis));
     outln!("Compare it with every other party, by phone or in person, before you start or trust a node.");
     match own {
-        Some(id) => outln!(
-            "{}",
-            as_called(&format!(
-                "Start your node, which is node {id}, with: gridseal node"
-            ))
-        ),
+        Some(id) => outln!("Start your node, which is node {id}, with: {}", printed("node")),
         None => outln!(
             "This directory has no node's key, so it can call the cluster and verify its bills, but runs no node."
         ),

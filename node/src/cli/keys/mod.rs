@@ -7,6 +7,7 @@ mod founding;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use ::causes::printed;
 use clap::{Args, Subcommand};
 use config::Tls;
 use config::identity::{self, key_x, os_entropy};
@@ -22,16 +23,12 @@ use serde_json::json;
 use terminal::{errln, outln};
 
 use super::founding_zone::FoundingZone;
-use super::printed_commands::as_called;
 use super::rules::FirstRules;
 use super::support::{cards, client, cluster_file, fixed_settings, member_files, plain_text};
 use super::{ClusterPaths, Failure, verify};
 
 /// How long the nodes may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(20);
-
-const NO_CLUSTER_FILE: &str = "warning: there is no cluster.toml here, so epoch_ms, development and the three local nodes are the defaults \
-    of `gridseal up`. For a cluster of your own, write that file, and found it in a new directory with --data DIR.";
 
 /// Create and show keys. Secret keys never leave their files (mode 0600).
 #[derive(Debug, Args)]
@@ -215,7 +212,11 @@ impl Keys {
                     errln!("{notice}");
                 }
                 if is_new && cluster.is_shipped() {
-                    errln!("{}", as_called(NO_CLUSTER_FILE));
+                    errln!(
+                        "warning: there is no cluster.toml here, so epoch_ms, development and the three local nodes are the defaults \
+                         of `{}`. For a cluster of your own, write that file, and found it in a new directory with --data DIR.",
+                        printed("up")
+                    );
                 }
                 if init.keep_log && !genesis.keeps_log() {
                     return Err(Failure::Usage(format!(
@@ -289,14 +290,17 @@ impl New {
         self.print(&key)?;
         let earlier = identity::earlier_key_paths(&path);
         let earlier = Vec::from_iter(earlier.iter().map(|file| file.display().to_string()));
+        let register = ::causes::Command::new("member key")
+            .option("id", self.id)
+            .option("key", key_x(&identity::public(&key)));
         let steps = format!(
-            "Register it with `gridseal member key --id {} --key {}`, and restart the node. Once `gridseal status` shows no problem, \
+            "Register it with `{}`, and restart the node. Once `{status}` shows no problem, \
              delete the earlier keys: {}",
-            self.id,
-            key_x(&identity::public(&key)),
-            earlier.join(" ")
+            register.printed(),
+            earlier.join(" "),
+            status = printed("status")
         );
-        errln!("{}", as_called(&steps));
+        errln!("{steps}");
         Ok(())
     }
 

@@ -7,6 +7,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use ::causes::{Command, printed};
 use config::identity::card::{Card, SignedCard};
 use config::identity::{self, key_x};
 use gridseal_client::{ApiResponse, Client};
@@ -16,7 +17,6 @@ use terminal::{errln, outln};
 
 use super::TIMEOUT;
 use crate::cli::Failure;
-use crate::cli::printed_commands::as_called;
 use crate::cli::support::admin::{self, AdminOptions};
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::MemberFiles;
@@ -54,9 +54,10 @@ pub(super) async fn add(
         ));
     }
     if cards::has_expired(&signed) {
-        return Err(at(path)(
-            "its certificate has expired; its party repeats `gridseal keys card` with --renew",
-        ));
+        return Err(at(path)(format!(
+            "its certificate has expired; its party repeats `{}` with --renew",
+            printed("keys card")
+        )));
     }
 
     let files = MemberFiles::read(&options.cluster_file())?;
@@ -101,7 +102,7 @@ fn add_to_files_only(addition: &Addition<'_>, why: &Failure) -> Result<(), Failu
     // The message of a refused certificate advises this very command.
     let cause = match why {
         Failure::Usage(_) => "no node could be reached with the certificates that you had".to_owned(),
-        other => as_called(&other.to_string()),
+        other => other.to_string(),
     };
     errln!("No leader answered: {}.", terminal::printable(&cause));
     errln!(
@@ -167,8 +168,9 @@ fn enter(addition: &Addition<'_>, files: &mut MemberFiles) -> Result<(), Failure
     let others = || listed.nodes.iter().filter(|node| node.id != id);
     if let Some(other) = others().find(|node| node.api == card.api || node.peer == card.peer) {
         return Err(at(&options.cluster_file())(format!(
-            "node {0} has this card's address; to replace it, first run `gridseal member remove --id {0}`",
-            other.id
+            "node {} has this card's address; to replace it, first run `{}`",
+            other.id,
+            Command::new("member remove").option("id", other.id).printed()
         )));
     }
     let is_founder = genesis.nodes.iter().any(|(founder, _)| *founder == id);
@@ -254,12 +256,14 @@ async fn add_with_cluster(addition: &Addition<'_>, client: &Client, status: &Sta
             "Its address is signed, but not registered yet: {missing} more admin(s) must run the same command."
         ),
         0 => format!(
-            "Node {id} is a member, and votes once it runs and has caught up. Its party starts it with the members' cards:\n  gridseal node \
-             --join CARD... --fingerprint {fingerprint}"
+            "Node {id} is a member, and votes once it runs and has caught up. Its party starts it with the members' cards:\n  {}",
+            Command::new("node --join CARD...")
+                .option("fingerprint", fingerprint)
+                .printed()
         ),
         _ => format!("Signed, but not in force yet: {missing} more admin(s) must run the same command."),
     };
-    outln!("{}", as_called(&next));
+    outln!("{next}");
     Ok(())
 }
 

@@ -8,6 +8,7 @@ mod card;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use ::causes::printed;
 use clap::{Args, Subcommand};
 use config::identity::{self, key_x, parse_key_x};
 use config::{Cluster, check_address};
@@ -21,7 +22,6 @@ use serde::Deserialize as _;
 use serde_json::json;
 use terminal::{errln, outln};
 
-use super::printed_commands::{as_called, shell_option};
 use super::support::member_files::{self, MemberFiles};
 use super::support::poll::Poll;
 use super::support::wait_notice::WaitNotice;
@@ -225,9 +225,10 @@ impl Member {
                         if !status.former_members.contains(&id) {
                             let key = identity::admin_key_path(&self.options.data());
                             text::note(&format!(
-                                "That node never became a member. If you signed its addition, withdraw both requests: gridseal pending \
-                                 --signed {}",
-                                shell_option("key", &key.to_string_lossy())
+                                "That node never became a member. If you signed its addition, withdraw both requests: {}",
+                                ::causes::Command::new("pending --signed")
+                                    .option("key", key.display())
+                                    .printed()
                             ));
                         }
                         wait(&client, id, Membership::Gone).await?;
@@ -261,7 +262,10 @@ impl Member {
             files.write()?;
             if pending.is_some() {
                 text::note(&format!(
-                    "Your files no longer list node {id}. If the others decline, restore it with: gridseal member add CARD --id {id}"
+                    "Your files no longer list node {id}. If the others decline, restore it with: {}",
+                    ::causes::Command::new("member add CARD")
+                        .option("id", id)
+                        .printed()
                 ));
             }
         }
@@ -276,7 +280,7 @@ impl Member {
             _ if has_address && done != MOVED => certified_only(&client, &self.options.data(), id).await,
             _ => None,
         };
-        let warning = warning.as_deref().map(as_called);
+
         if self.options.json {
             warning.inspect(|warning| errln!("{warning}"));
             return client::print(&answer.body, false);
@@ -316,9 +320,12 @@ async fn warn_if_unendorsed(client: &Client) {
             return;
         }
         if !poll.again().await {
-            let due = "warning: the new voters lack an endorsement, so new bills don't verify. If `gridseal status` still says so, a \
-                       majority of the admins run: gridseal member endorse";
-            return errln!("{}", as_called(due));
+            return errln!(
+                "warning: the new voters lack an endorsement, so new bills don't verify. If `{}` still says so, a \
+                 majority of the admins run: {}",
+                printed("status"),
+                printed("member endorse")
+            );
         }
     }
 }
@@ -363,8 +370,11 @@ async fn remaining_admin(client: &Client, data: &Path, id: u64) -> Option<String
         ),
     };
     Some(format!(
-        "{found}. Its roles remain too. If the party is leaving, a majority of the admins run: gridseal call access.replaceKey old={key} \
-         --key data/admin.key"
+        "{found}. Its roles remain too. If the party is leaving, a majority of the admins run: {}",
+        ::causes::Command::new("call access.replaceKey")
+            .parameter("old", key)
+            .option("key", "data/admin.key")
+            .printed()
     ))
 }
 

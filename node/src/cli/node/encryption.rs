@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use ::causes::printed;
 use clap::Args;
 use config::https::HttpsIdentity;
 use config::identity::host_certificate::{HostCertificate, generated_files, https_files};
@@ -72,10 +73,11 @@ impl EncryptionFlags {
 
             if files.is_none() {
                 if joint && file.is_some_and(|file| serves_certificate_of_card(member, file)) {
-                    return Err(at(&https_files(data).key)(
-                        "no such file; it holds the certificate of this node's card. Put your copy back, or repeat `gridseal keys card` with --renew. \
+                    return Err(at(&https_files(data).key)(format!(
+                        "no such file; it holds the certificate of this node's card. Put your copy back, or repeat `{}` with --renew. \
                          If a proxy serves that certificate, give the node another bind_api, such as a port of 127.0.0.1",
-                    ));
+                        printed("keys card")
+                    )));
                 }
                 open.extend(plain_text::of_api(cluster, member, data));
             }
@@ -137,8 +139,9 @@ fn check_scheme(member: &Member, serves_https: bool) -> Result<(), String> {
     match (https, serves_https) {
         _ if authority != member.bind_api => Ok(()),
         (true, false) => Err(format!(
-            "node {id} has an https:// address but no certificate; copy the node-{id}/https.key that `gridseal keys certificates` \
-             makes, set https_cert and https_key in its [[node]], or pass --https-cert and --https-key"
+            "node {id} has an https:// address but no certificate; copy the node-{id}/https.key that `{}` \
+             makes, set https_cert and https_key in its [[node]], or pass --https-cert and --https-key",
+            printed("keys certificates")
         )),
         (false, true) => Err(format!(
             "node {id} has a certificate, so its address must be api = \"https://{authority}\""

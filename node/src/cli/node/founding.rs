@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use ::causes::{Cause as _, Remedy, Report};
+use ::causes::{Cause as _, Command, Remedy, Report, message};
 use admin::founding::NewCluster;
 use clap::Args;
 use config::Cluster;
@@ -48,7 +48,10 @@ impl Founding {
             data.display(),
             named(&cause.nodes)
         );
-        let restore = "Unless it has never run, put its disks back, or restore a backup with `gridseal recover --from DIR`";
+        let restore = message!(
+            "Unless it has never run, put its disks back, or restore a backup with `{recover}`";
+            recover = Command::new("recover --from DIR")
+        );
         let reports = [Report::of(&cause, message).remedy(Remedy::new(restore))];
         if !self.is_accepted() {
             return Err(causes::stop("no node was started", &reports));

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use ::causes::printed;
 use clap::Args;
 use config::identity::card::{SignedCard, cluster_file_head};
 use config::identity::{self, key_x};
@@ -83,7 +84,7 @@ impl Join {
             }
         }
         let key_path = cards::node_key(data)
-            .ok_or_else(|| at(data)("has no node's key; first run `gridseal keys card`"))?;
+            .ok_or_else(|| at(data)(format!("has no node's key; first run `{}`", printed("keys card"))))?;
         let (own, others) = self.read_cards(data, identity::public(&identity::read_key(&key_path)?))?;
         if cluster_path(place).exists() {
             // Cards without a certificate rely on the CA that this file names.
@@ -153,7 +154,8 @@ impl Join {
         let bytes = hex::decode(&digits).ok().and_then(|bytes| bytes.try_into().ok());
         bytes.ok_or_else(|| {
             Failure::Usage(format!(
-                "--fingerprint: expected 64 hexadecimal digits, as `gridseal keys show` prints them, found {digits:?}"
+                "--fingerprint: expected 64 hexadecimal digits, as `{}` prints them, found {digits:?}",
+                printed("keys show")
             ))
         })
     }
@@ -281,8 +283,11 @@ fn identify<'a>(
         let refuse = |why: &str| Failure::Refused(format!("{}: {why}", path.display()));
         let Some(member) = status.members.iter().find(|member| member.key == key) else {
             return Err(refuse(if *signed == own.1 {
-                "your node is not a member. A majority of the admins must first run `gridseal member add` with this card. A node that \
-                     was removed needs a new card from a new directory"
+                &format!(
+                    "your node is not a member. A majority of the admins must first run `{}` with this card. A node that \
+                     was removed needs a new card from a new directory",
+                    printed("member add")
+                )
             } else {
                 "its node key is not registered, so the node was removed, has a new key, or never joined. Leave the card out, or get \
                      its party's current one"

@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use ::causes::{complete, printed};
 use clap::Args;
 use config::identity::{
     Identity, gateway_key_path, has_permit, host_certificate, load_lineage, load_time_zone, node_dir,
@@ -44,7 +45,7 @@ use server::base::seams::{Seams, SystemClock, SystemEntropy};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::cluster::restored;
 use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
-use server::start::{Home, NodeConfig, NodeOptions, StartError};
+use server::start::{Home, NodeConfig, NodeOptions, StartError, commands_of_stop};
 
 /// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must
 /// raise its alarm.
@@ -112,7 +113,10 @@ impl Node {
         let why = match (self.named_id, &cards::local_ids(data)[..]) {
             (Some(id), _) | (None, &[id]) => return Ok(id),
             (None, []) if cards::node_key(data).is_some() => {
-                "its node has no id yet; found a cluster with `gridseal keys genesis`, or join one with --join".to_owned()
+                format!(
+                    "its node has no id yet; found a cluster with `{}`, or join one with --join",
+                    printed("keys genesis")
+                )
             }
             (None, []) => "has no node's key; check the working directory and --data".to_owned(),
             (None, ids) => format!("has the keys of the nodes {ids:?}; choose one with --id"),
@@ -167,8 +171,9 @@ impl Node {
         let hangup = install_handler(SignalKind::hangup())?;
         let monitor = self.host_monitor(&settings, log, hangup);
 
+        let id = self.id;
         let disk = self.disk_directory();
-        let node = start(settings, seams, &disk).await?;
+        let node = start(id, settings, seams, &disk).await?;
         if let Some(channel) = parent.channel {
             node.gateway().enable_fault_injection(channel);
         }
@@ -182,10 +187,9 @@ impl Node {
             why = disk_location::lost(&disk) => Some(why),
         };
         let closed = node.shutdown().await;
-        match (stopped, closed) {
-            (Some(why), _) => Err(Failure::Broken(why)),
-            (None, Err(fault)) => Err(Failure::Broken(fault.to_string())),
-            (None, Ok(())) => Ok(()),
+        match stopped.or(closed.err().map(|fault| fault.to_string())) {
+            Some(why) => Err(Failure::Broken(complete(&why, &commands_of_stop(id)))),
+            None => Ok(()),
         }
     }
 
@@ -395,7 +399,12 @@ fn install_handler(kind: SignalKind) -> Result<Signal, Failure> {
 }
 
 /// Starts the node on its disk, which is first marked as restored if it is a copy.
-async fn start(settings: Settings, seams: Seams, disk: &Path) -> Result<server::start::Node, Failure> {
+async fn start(
+    id: u64,
+    settings: Settings,
+    seams: Seams,
+    disk: &Path,
+) -> Result<server::start::Node, Failure> {
     let unusable = |error: std::io::Error| Failure::Broken(format!("{}: {error}", disk.display()));
     if let Some(state) =
         disk_location::detect_copy(disk, settings.config.genesis.development).map_err(unusable)?
@@ -407,7 +416,7 @@ async fn start(settings: Settings, seams: Seams, disk: &Path) -> Result<server::
 
     let node = server::start::start(settings.options, settings.config, seams)
         .await
-        .map_err(|error| not_started(error, disk))?;
+        .map_err(|error| not_started(&error, id, disk))?;
     disk_location::stamp(disk).map_err(unusable)?;
     Ok(node)
 }
@@ -429,16 +438,18 @@ fn exit_soon(code: u8) {
 
 /// Converts a startup error. Those that the user can fix, such as wrong settings or a port in use, become
 /// usage errors.
-fn not_started(error: StartError, directory: &Path) -> Failure {
+fn not_started(error: &StartError, node: u64, directory: &Path) -> Failure {
+    let why = complete(&error.to_string(), &commands_of_stop(node));
     match error {
         StartError::Raft(raft::StartError::Locked(_)) => Failure::Usage(format!(
             "{}: another process runs this node; stop it first, or use another directory with --data DIR",
             directory.display()
         )),
-        StartError::LostDisk(_) => Failure::Usage(format!("{}: {error}", directory.display())),
+        StartError::LostDisk(_) => Failure::Usage(format!("{}: {why}", directory.display())),
         StartError::OtherGeneration { found, expected } if found > expected => Failure::Usage(format!(
-            "{}: the disk belongs to generation {found} of the cluster; copy the generation.json that `gridseal recover` wrote into the data directory",
-            directory.display()
+            "{}: the disk belongs to generation {found} of the cluster; copy the generation.json that `{recover}` wrote into the data directory",
+            directory.display(),
+            recover = printed("recover")
         )),
         StartError::OtherGeneration { .. } => {
             let disk = quoted(&directory.display().to_string());
@@ -447,19 +458,17 @@ fn not_started(error: StartError, directory: &Path) -> Failure {
                 directory.display()
             ))
         }
-        StartError::Listen { ref addr, ref source } if is_foreign(source) => {
-            unbindable(&error, "bind_api", addr)
-        }
-        StartError::Raft(raft::StartError::Listen { ref addr, ref source }) if is_foreign(source) => {
-            unbindable(&error, "bind_peer", addr)
+        StartError::Listen { addr, source } if is_foreign(source) => unbindable(error, "bind_api", addr),
+        StartError::Raft(raft::StartError::Listen { addr, source }) if is_foreign(source) => {
+            unbindable(error, "bind_peer", addr)
         }
         StartError::UnknownNode { .. }
         | StartError::MissingFounder { .. }
         | StartError::Listen { .. }
         | StartError::Raft(raft::StartError::Listen { .. } | raft::StartError::Config(_)) => {
-            Failure::Usage(error.to_string())
+            Failure::Usage(why)
         }
-        _ => Failure::Broken(error.to_string()),
+        _ => Failure::Broken(why),
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use ::causes::{Command, printed};
 use clap::Args;
 use ledger::model::contract::WHOLE_SHARE;
 use protocol::Call as _;
@@ -16,7 +17,7 @@ use super::session::{Options, Session};
 use super::waiting::{self, Kind, NewPpa, Request};
 use super::wording::{self, cents, how_to_replace, kwh, say};
 use super::{place, resealing};
-use crate::cli::printed_commands::{command_line, quoted};
+use crate::cli::printed_commands::quoted;
 use crate::cli::support::ppas;
 use crate::cli::{Failure, text};
 use formatting::quantity;
@@ -285,7 +286,10 @@ impl Add {
             return Err(Failure::Refused(format!(
                 "nothing was proposed, because {} doesn't exist. If the id is right, its operator must first run: {}",
                 quoted(other),
-                command_line("asset add", &[other], "--key FILE")
+                Command::new("asset add")
+                    .operand(other)
+                    .option("key", "FILE")
+                    .printed()
             )));
         }
         let written: WrittenContract = response.parse(contract::Propose::NAME)?;
@@ -312,8 +316,11 @@ impl Add {
                 "It waits for the operator of {}, who runs:",
                 quoted(&offer.offered_to)
             ));
-            let options = format!("--terms {} --key FILE", offer.terms.0);
-            say(&format!("  {}", command_line("approve", &[&self.id], &options)));
+            let approve = Command::new("approve")
+                .operand(&self.id)
+                .option("terms", offer.terms.0)
+                .option("key", "FILE");
+            say(&format!("  {}", approve.printed()));
         }
     }
 
@@ -362,7 +369,10 @@ impl Add {
                 calendar.show(cancelled.max(lifetime.start))
             ));
         } else if ppa.versions.len() > 1 {
-            say("It has several versions, which `gridseal ppa list` shows.");
+            say(&format!(
+                "It has several versions, which `{}` shows.",
+                printed("ppa list")
+            ));
         } else if ppa.is_proposal() {
             self.advise_approval(offer);
         }
@@ -418,21 +428,23 @@ fn describe_overlap(session: &Session<'_>, twin: &Ppa, start: u64) -> String {
 /// What to do instead of adding a PPA a second time.
 fn how_to_correct(ppa: &Ppa) -> String {
     if ppa.lifetime().is_empty() || ppa.has_lapsed() {
-        return "It never delivers, and `gridseal ppa change` can't revive it; add the PPA under a new id"
-            .to_owned();
+        return format!(
+            "It never delivers, and `{}` can't revive it; add the PPA under a new id",
+            printed("ppa change")
+        );
     }
     if ppa.is_proposal() {
         return format!("{}. Other terms need a new id", still_open(ppa));
     }
     format!(
         "For a new price or energy, add --price or --energy to `{}`. To correct any other term, {}",
-        command_line("ppa change", &[ppa.id()], ""),
+        Command::new("ppa change").operand(ppa.id()).printed(),
         how_to_replace(ppa.id())
     )
 }
 
 fn still_open(proposal: &Ppa) -> String {
     let id = quoted(proposal.id());
-    let end = command_line("ppa end", &[proposal.id()], "");
+    let end = Command::new("ppa end").operand(proposal.id()).printed();
     format!("The proposal {id} can still be approved, unless you withdraw it with `{end}`")
 }

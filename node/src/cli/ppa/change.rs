@@ -2,6 +2,7 @@
 
 use std::slice;
 
+use ::causes::{Command, complete, printed};
 use clap::{ArgGroup, Args};
 use gridseal_client::ApiResponse;
 use protocol::Call as _;
@@ -16,7 +17,7 @@ use super::session::{Options, Session};
 use super::waiting::{Kind, Request};
 use super::wording::{cents, kwh, say};
 use super::{resealing, rivals};
-use crate::cli::printed_commands::{command_line, quoted};
+use crate::cli::printed_commands::quoted;
 use crate::cli::{Failure, text};
 use formatting::quantity;
 
@@ -127,7 +128,7 @@ impl Change {
             ));
         }
         if let Some(note) = written.note {
-            text::note(&format!("warning: {note}"));
+            text::note(&format!("warning: {}", complete(&note, &written.mentions)));
         }
         if resealing::advise(&session, &ppa.current.fields, first..lifetime.end).await {
             say(SENT_BILLS);
@@ -159,7 +160,10 @@ impl Change {
         match &kept[..] {
             [] => String::new(),
             [kept] => format!(" Earlier epochs keep {kept}; to correct them, add --from start."),
-            _ => " Earlier epochs keep their terms, which `gridseal ppa list` shows.".to_owned(),
+            _ => format!(
+                " Earlier epochs keep their terms, which `{}` shows.",
+                printed("ppa list")
+            ),
         }
     }
 }
@@ -228,7 +232,7 @@ fn check_changeable(session: &Session<'_>, ppa: &Ppa, first: u64) -> Result<(), 
         let end = session.calendar.show(lifetime.end);
         format!("{id} ends at {end}, before this change; give an earlier --from, such as `start`")
     } else if ppa.is_proposal() {
-        let end = command_line("ppa end", &[ppa.id()], "");
+        let end = Command::new("ppa end").operand(ppa.id()).printed();
         format!("{id} is only proposed; drop it with `{end}`, and add it under a new id")
     } else {
         return Ok(());
@@ -252,13 +256,15 @@ async fn send(session: &Session<'_>, ppa: &Ppa, mut request: Replace) -> Result<
             "contract_exists" => {}
             "contract_changed" => {
                 return Err(Failure::Refused(format!(
-                    "somebody else has just changed {id}; check `gridseal ppa list`, and try again"
+                    "somebody else has just changed {id}; check `{}`, and try again",
+                    printed("ppa list")
                 )));
             }
             _ => return Ok(response),
         }
     }
     Err(Failure::Refused(format!(
-        "the ids of the next versions of {id} are taken; choose one with `gridseal call contract.replace`"
+        "the ids of the next versions of {id} are taken; choose one with `{}`",
+        printed("call contract.replace")
     )))
 }

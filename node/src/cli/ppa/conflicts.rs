@@ -1,12 +1,13 @@
 //! Keeps a key from leaving a request open that its new one contradicts, since others could approve either
 //! for 30 days.
 
+use ::causes::printed;
 use config::identity::key_x;
 use protocol::Call as _;
 use protocol::request::access::{Pending, Withdraw};
 use protocol::response::books::ppa::Ppa;
 
-use super::session::{Session, withdrawal};
+use super::session::{Session, approval, withdrawal};
 use super::waiting::{self, Request, Waiting};
 use super::wording::say;
 use crate::cli::Failure;
@@ -94,7 +95,7 @@ fn refusal(session: &Session<'_>, conflicts: &[Waiting], harm: Option<String>) -
             "Your {}. Either have them approve it first:",
             old.describe(&session.calendar)
         ));
-        lines.push(format!("  gridseal approve {} --key FILE", old.digest));
+        lines.push(approval(old.digest));
         lines.push("or withdraw it, which repeating your command with --force also does:".to_owned());
         lines.push(withdrawal(old.digest));
     }
@@ -107,7 +108,8 @@ async fn withdraw(session: &Session<'_>, old: &Waiting) -> Result<(), Failure> {
     let response = session.send(&Withdraw::new(old.digest)).await?;
     if response.code() == "unknown_pending" {
         return Err(Failure::Refused(format!(
-            "your request to {what} no longer waits, and may just have been approved; check `gridseal ppa list`, and try again"
+            "your request to {what} no longer waits, and may just have been approved; check `{}`, and try again",
+            printed("ppa list")
         )));
     }
 

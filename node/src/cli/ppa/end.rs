@@ -2,6 +2,7 @@
 
 use std::slice;
 
+use ::causes::Command;
 use clap::Args;
 use ledger::model::contract::Change;
 use protocol::Call as _;
@@ -15,7 +16,7 @@ use super::session::{Options, Session};
 use super::waiting::{Kind, Request};
 use super::wording::{how_to_replace, say};
 use crate::cli::Failure;
-use crate::cli::printed_commands::{command_line, quoted};
+use crate::cli::printed_commands::quoted;
 
 /// End a PPA, so that it delivers nothing from a date on. With --from start, it never delivered.
 ///
@@ -37,10 +38,13 @@ impl End {
         let ppa = session.existing(&self.id).await?;
         let calendar = &session.calendar;
         if let Some(to) = &self.to {
-            let from = format!("--from {}", calendar.argument(calendar.read("to", to)?));
+            let from = calendar.argument(calendar.read("to", to)?);
             return Err(Failure::Usage(format!(
                 "--to: this command takes the time from which the PPA delivers nothing. To end it then, run `{}`",
-                command_line("ppa end", &[ppa.id()], &from)
+                Command::new("ppa end")
+                    .operand(ppa.id())
+                    .option("from", from)
+                    .printed()
             )));
         }
 

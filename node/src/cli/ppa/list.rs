@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use ::causes::{Command, printed};
 use clap::Args;
 use gridseal_client::Client;
 use ledger::Role;
@@ -94,7 +95,7 @@ impl List {
                 "Your key may read no PPA here. That takes the role operator, reader or auditor on its seller or buyer.",
             );
         } else if all.is_empty() {
-            say("There are no PPAs; `gridseal ppa add` makes one.");
+            say(&format!("There are no PPAs; `{}` makes one.", printed("ppa add")));
         } else if is_private {
             text::note("note: this list has only the PPAs and requests that your key may read");
         }
@@ -175,8 +176,11 @@ fn print_waiting(ppas: &[&Ppa], requests: &[Waiting], calendar: &Calendar, is_pr
 
     for waiting in requests {
         say(&format!("The {}:", waiting.describe(calendar)));
-        let key = if waiting.awaits_reader { "" } else { " --key FILE" };
-        say(&format!("  gridseal approve {}{key}", waiting.digest));
+        let key = (!waiting.awaits_reader).then_some("FILE");
+        let approve = Command::new("approve")
+            .operand(waiting.digest)
+            .optional("key", key);
+        say(&format!("  {}", approve.printed()));
     }
 }
 
@@ -191,7 +195,7 @@ fn print_generated(all: &[Ppa]) {
         say(&format!("{origin} has {count} {noun}."));
     }
     if !counts.is_empty() {
-        say("`gridseal ppa list --all` lists them too.");
+        say(&format!("`{}` lists them too.", printed("ppa list --all")));
     }
 }
 

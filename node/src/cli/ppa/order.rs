@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use ::causes::{Command, printed};
 use clap::Args;
 use protocol::Call as _;
 use protocol::request::meritorder::Set;
@@ -16,7 +17,7 @@ use super::session::{Options, Session};
 use super::waiting::{Kind, Request};
 use super::wording::{self, names, say};
 use crate::cli::Failure;
-use crate::cli::printed_commands::{command_line, quoted};
+use crate::cli::printed_commands::quoted;
 use crate::cli::support::ppas;
 
 /// Set a seller's merit order: which PPAs are served first when its energy isn't enough for all.
@@ -153,7 +154,7 @@ impl Order {
                 return Err(Failure::Refused(match (place_in(&wanted), place_in(foreign)) {
                     (Some(_), _) => format!("{id} is named twice"),
                     (_, Some(_)) => format!("{seller} can't move {id}, because its buyer owns it"),
-                    _ => format!("{seller} sells under no PPA {id}; see `gridseal ppa list`"),
+                    _ => format!("{seller} sells under no PPA {id}; see `{}`", printed("ppa list")),
                 }));
             };
             wanted.push(rest.remove(place));
@@ -165,16 +166,17 @@ impl Order {
 
 /// The indented command that sets an order from an epoch on.
 pub(super) fn command(session: &Session<'_>, seller: &str, ids: &[&str], from: u64, force: bool) -> String {
-    let mut options = format!("--from {}", session.calendar.argument(from));
+    let mut order = Command::new("ppa order")
+        .operands(&[&[seller], ids].concat())
+        .option("from", session.calendar.argument(from));
     if force {
-        options += " --force";
+        order = order.flag("force");
     }
     if !session.operates(seller) {
-        options += " --key FILE";
+        order = order.option("key", "FILE");
     }
 
-    let words: Vec<&str> = [seller].into_iter().chain(ids.iter().copied()).collect();
-    format!("  {}", command_line("ppa order", &words, &options))
+    format!("  {}", order.printed())
 }
 
 /// The epochs from the first start to the last end of those that aren't void.

@@ -1,5 +1,6 @@
 //! Tells which PPAs are served before a new one, and how to change that.
 
+use ::causes::{Command, printed};
 use protocol::response::books::ppa::Ppa;
 
 use super::order::{self, later_orders, ranked, split_pool};
@@ -47,8 +48,9 @@ pub(super) fn advise(session: &Session<'_>, new: &Ppa, all: &[Ppa]) {
     let sales = Vec::from_iter(all.iter().filter(|ppa| is_in_order_of(seller, ppa)));
     if let Some(pool) = split_pool(&sales, new.lifetime().start) {
         return say(&format!(
-            "`gridseal ppa order` can't change that, because any order would split the pool of {}.",
-            names(pool)
+            "`{ppa_order}` can't change that, because any order would split the pool of {}.",
+            names(pool),
+            ppa_order = printed("ppa order")
         ));
     }
 
@@ -92,10 +94,12 @@ fn advise_first_place(session: &Session<'_>, new: &Ppa, ahead: Vec<&Ppa>) {
     }
     if !foreign.is_empty() {
         say(&format!(
-            "The seller's order can't move {}. To have such a PPA served later, end it with `gridseal ppa end ID --from {}`, and add \
+            "The seller's order can't move {}. To have such a PPA served later, end it with `{}`, and add \
              it again from then under a new id.",
             listed(&foreign),
-            session.calendar.argument(start)
+            Command::new("ppa end ID")
+                .option("from", session.calendar.argument(start))
+                .printed()
         ));
     }
     if !firm.is_empty() {

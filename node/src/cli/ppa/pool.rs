@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
 
+use ::causes::printed;
 use formatting::short_decimal;
 use ledger::Action;
 use ledger::model::contract::{Delivery, Direction, POOL_PRIORITY, WHOLE_SHARE};
@@ -282,9 +283,10 @@ impl Admission<'_> {
         // The past needs all counterparties, and the future no member of the pool (docs/internals/rules.md,
         // "The past" and "The future").
         if self.newcomer.epochs.start < session.calendar.next() {
-            say(
-                "It begins in the past, so once its buyer has approved it, the seller and the other buyers must approve it too. `gridseal pending` then shows it to them.",
-            );
+            say(&format!(
+                "It begins in the past, so once its buyer has approved it, the seller and the other buyers must approve it too. `{}` then shows it to them.",
+                printed("pending")
+            ));
         } else {
             say("Their buyers don't have to approve it.");
         }
@@ -300,9 +302,11 @@ fn refusal<'a>(mut reason: String, in_the_way: impl IntoIterator<Item = &'a Memb
     let waiting = Vec::from_iter(in_the_way.into_iter().filter(|member| member.is_waiting));
     if !waiting.is_empty() {
         reason += &format!(
-            ". Adding {} still waits for approval. To withdraw such a request, run `gridseal call access.withdraw digest=DIGEST` with \
-             the digest that `gridseal ppa list` shows",
-            ids(waiting)
+            ". Adding {} still waits for approval. To withdraw such a request, run `{call_access}` with \
+             the digest that `{ppa_list}` shows",
+            ids(waiting),
+            call_access = printed("call access.withdraw digest=DIGEST"),
+            ppa_list = printed("ppa list")
         );
     }
     Failure::Refused(reason)

@@ -73,7 +73,7 @@ async fn report(session: &Session<'_>, periods: &[Range<u64>]) {
 
     say("This reaches epochs that have ended. Once their values are booked, seal them for final bills:");
     for period in periods {
-        let options = epoch_text::period_options(period.start, period.end - 1, epoch_ms);
-        say(&format!("  gridseal seal {options}"));
+        let seal = epoch_text::seal_command(period.start, period.end - 1, epoch_ms);
+        say(&format!("  {}", seal.printed()));
     }
 }

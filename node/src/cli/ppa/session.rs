@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ::causes::{Command, printed};
 use clap::Args;
 use gridseal_client::{ApiRequest, ApiResponse, Client, missing_in_words};
 use ledger::{Digest, Role};
@@ -52,7 +53,14 @@ pub(super) struct Session<'a> {
 
 /// The indented command that withdraws a waiting request.
 pub(super) fn withdrawal(digest: Digest) -> String {
-    format!("  gridseal call access.withdraw digest={digest}")
+    let withdraw = Command::new("call access.withdraw").parameter("digest", digest);
+    format!("  {}", withdraw.printed())
+}
+
+/// The indented command with which another party approves a waiting request.
+pub(super) fn approval(digest: Digest) -> String {
+    let approve = Command::new("approve").operand(digest).option("key", "FILE");
+    format!("  {}", approve.printed())
 }
 
 impl<'a> Session<'a> {
@@ -178,13 +186,17 @@ impl<'a> Session<'a> {
     fn unknown(&self, id: &str) -> Failure {
         let id = quoted(id);
         if !self.rights.are_reads_private() {
-            return Failure::Refused(format!("there is no PPA {id}; `gridseal ppa list` shows yours"));
+            return Failure::Refused(format!(
+                "there is no PPA {id}; `{}` shows yours",
+                printed("ppa list")
+            ));
         }
 
         Failure::Refused(format!(
-            "there is no PPA {id} that your key may read; `gridseal ppa list` shows yours. If the id is right, this needs the role \
+            "there is no PPA {id} that your key may read; `{ppa_list}` shows yours. If the id is right, this needs the role \
              `operator` on its seller or buyer, and {}",
-            self.how_to_grant(None)
+            self.how_to_grant(None),
+            ppa_list = printed("ppa list")
         ))
     }
 
@@ -220,8 +232,9 @@ impl<'a> Session<'a> {
             return Ok(());
         }
         Err(Failure::Refused(format!(
-            "{} belongs to a community, whose contracts follow its file; edit that, and run `gridseal community apply`",
-            quoted(asset)
+            "{} belongs to a community, whose contracts follow its file; edit that, and run `{community_apply}`",
+            quoted(asset),
+            community_apply = printed("community apply")
         )))
     }
 
@@ -296,7 +309,7 @@ impl<'a> Session<'a> {
             "It waits for {}, who run:",
             missing_in_words(&response.body["missing"])
         ));
-        say(&format!("  gridseal approve {} --key FILE", waiting.pending.0));
+        say(&approval(waiting.pending.0));
         if deferred_until.is_none() {
             say("Until then, you can withdraw it:");
             say(&withdrawal(waiting.pending.0));

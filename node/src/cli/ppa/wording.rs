@@ -1,11 +1,12 @@
 //! Ids and figures as users write them.
 
+use ::causes::Command;
 use formatting::{abridged_list, list, short_decimal};
 use ledger::ContractId;
 use protocol::input::ids::normalized;
 use protocol::response::books::ppa::Ppa;
 
-use crate::cli::printed_commands::{command_line, quoted};
+use crate::cli::printed_commands::quoted;
 pub(super) use crate::cli::text::say;
 
 /// The maximum number of PPAs that a sentence names.
@@ -44,6 +45,9 @@ pub(super) fn listed_ids<'a>(ids: impl IntoIterator<Item = &'a str>) -> String {
 pub(super) fn how_to_replace(id: &str) -> String {
     format!(
         "void it with `{}`, and add it again under a new id",
-        command_line("ppa end", &[id], "--from start")
+        Command::new("ppa end")
+            .operand(id)
+            .option("from", "start")
+            .printed()
     )
 }

@@ -3,10 +3,11 @@
 use std::path::Path;
 use std::sync::OnceLock;
 
+use ::causes::Command;
 use clap::{Arg, ArgMatches};
 use config::Exposure;
 
-use super::{CLI, shell_option};
+use super::CLI;
 
 /// An option that printed commands inherit. The value's name tells `--key FILE` from the public `--key X` of
 /// `member`.
@@ -103,18 +104,19 @@ impl Connection {
         Some(Connection(options))
     }
 
-    /// The options that a command with these words takes and lacks, each after a space.
-    pub(super) fn options_for(&self, words: &[&str]) -> String {
+    /// The command with the options that it takes and lacks.
+    pub(super) fn complete(&self, command: &Command) -> Command {
+        let words = Vec::from_iter(command.leading_arguments().iter().map(String::as_str));
         let is_for_another_party = words.windows(2).any(|pair| pair == ["--key", "FILE"]);
         // Messages name the forwarder only as the source of values, and a grant only as what the admins can
         // do.
         let is_only_named = words == ["forward"] || words.starts_with(&["role", "grant"]);
-        let arguments = arguments_of(words);
+        let arguments = arguments_of(&words);
         if is_for_another_party || is_only_named || NODE.find(&arguments).is_none() {
-            return String::new();
+            return command.clone();
         }
 
-        let mut options = String::new();
+        let mut completed = command.clone();
         for (option, value) in &self.0 {
             let flag = format!("--{}", option.name);
             let is_given = if *option == ACCEPT {
@@ -123,11 +125,10 @@ impl Connection {
                 words.iter().any(|word| word.split('=').next() == Some(&flag))
             };
             if !is_given && option.find(&arguments).is_some() {
-                options.push(' ');
-                options += &shell_option(option.name, value);
+                completed = completed.option(option.name, value);
             }
         }
-        options
+        completed
     }
 }
 

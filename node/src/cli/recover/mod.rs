@@ -13,7 +13,7 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ::causes::{Accepted, Cause as _, Report};
+use ::causes::{Accepted, Cause as _, Command, Report, printed};
 use admin::recovery::kept::Kept;
 use admin::recovery::losses::LostActions;
 use admin::recovery::members::{self, KeyOrigin, PlannedVoter};
@@ -32,7 +32,6 @@ use raft::FileDisk;
 use terminal::{errln, outln};
 
 use self::survey::Survey;
-use super::printed_commands::as_called;
 use super::support::local_nodes::{self, at};
 use super::support::{cluster_file, disk_source as source, member_files};
 use super::{ClusterPaths, Failure, causes, text};
@@ -133,7 +132,8 @@ impl Recover {
         if let Some((node, _)) = survey.running.iter().find(|(_, status)| status.is_ready()) {
             return Err(Failure::Refused(format!(
                 "the cluster is working, or was a few seconds ago: node {node} runs and knows a leader. To replace a lost node, use \
-                 `gridseal member`. To recover from a lost majority or go back to an earlier state, stop all nodes first"
+                 `{}`. To recover from a lost majority or go back to an earlier state, stop all nodes first",
+                printed("member")
             )));
         }
         let disks = local_nodes::disks(data);
@@ -278,8 +278,8 @@ impl Recover {
         if !interrupted.is_asked_for(&self.options(), signed, genesis).await {
             return Err(at(data)(format!(
                 "an earlier recovery was interrupted, and these options don't match it; nothing was changed. First finish it with \
-                 `gridseal recover{}`",
-                cluster_file::options(&self.place)
+                 `{}`",
+                cluster_file::at_place(Command::new("recover"), &self.place).printed()
             )));
         }
 
@@ -313,7 +313,7 @@ impl Recover {
         {
             text::note("Once the nodes run, revoke them again:");
             for command in report.remedies.iter().flat_map(|remedy| &remedy.commands) {
-                text::note(&format!("  {command}"));
+                text::note(&format!("  {}", command.printed()));
             }
         }
         Ok(accepted.used(found))
@@ -376,20 +376,22 @@ impl Recover {
                 "it asks for another recovery than this one; run the command that wrote it, on the same data and with the same admin.key",
             )),
             Some(path) if missing > 0 => Err(Failure::Refused(format!(
-                "{}: {missing} more admin(s) must sign it with `gridseal recover --sign`; nothing was changed. {}",
+                "{}: {missing} more admin(s) must sign it with `{recover}`; nothing was changed. {}",
                 path.display(),
-                needed_keys(source)
+                needed_keys(source),
+                recover = printed("recover --sign")
             ))),
             None if missing > 0 => {
                 let path = self.place.data.join("recovery.json");
                 request.write(&path)?;
                 let steps = format!(
-                    "\nNothing is recovered yet. Send {0} to the other admins; {missing} of them must run `gridseal recover --sign FILE`, one \
+                    "\nNothing is recovered yet. Send {0} to the other admins; {missing} of them must run `{recover}`, one \
                      after the other. Then repeat this command with --signed FILE.\n{1}.",
                     path.display(),
-                    needed_keys(source)
+                    needed_keys(source),
+                    recover = printed("recover --sign FILE")
                 );
-                outln!("{}", as_called(&steps));
+                outln!("{steps}");
                 Ok(None)
             }
             _ => Ok(Some(request)),
@@ -417,8 +419,9 @@ impl Recover {
             .or(admin::local_nodes::ids(&self.place.data).first().copied());
         let id = node.map_or("ID".to_owned(), |node| node.to_string());
         format!(
-            "If you are no admin, you need nobody's secret key: an admin runs `gridseal recover --id {id}` on the admin's own host, with \
-             --from and your backup if that is newer, and sends you this node's ledger"
+            "If you are no admin, you need nobody's secret key: an admin runs `{}` on the admin's own host, with \
+             --from and your backup if that is newer, and sends you this node's ledger",
+            Command::new("recover").option("id", id).printed()
         )
     }
 
@@ -489,15 +492,16 @@ impl Recover {
                     .then(|| format!("{} is missing: {use_}. Put it back.", path.display())),
             );
         }
-        let options = cluster_file::options(&self.place);
+        let here = |words| cluster_file::at_place(Command::new(words), &self.place).printed();
         let up = if genesis.development {
-            format!("`gridseal up{options}`, or ")
+            format!("`{}`, or ", here("up"))
         } else {
             String::new()
         };
-        lines.push(as_called(&format!(
-            "Start the nodes ({up}`gridseal node --id N{options}` on each machine), then take a new backup."
-        )));
+        lines.push(format!(
+            "Start the nodes ({up}`{}` on each machine), then take a new backup.",
+            here("node --id N")
+        ));
         outln!("{}", lines.join("\n"));
     }
 }
@@ -508,8 +512,8 @@ pub(super) fn check_finished(place: &ClusterPaths, genesis: &Genesis) -> Result<
         return Ok(());
     }
     Err(at(&place.data)(format!(
-        "a recovery was interrupted, or is still running. Finish it with `gridseal recover{}`",
-        cluster_file::options(place)
+        "a recovery was interrupted, or is still running. Finish it with `{}`",
+        cluster_file::at_place(Command::new("recover"), place).printed()
     )))
 }
 

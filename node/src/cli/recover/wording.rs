@@ -124,8 +124,8 @@ impl Wording<'_> {
         let advice = "Recover from the newer disk instead. If you go back on purpose, keep clients away from the nodes until the admins \
                       have revoked these again";
         Report::of(revived, message).remedy(Remedy {
-            advice: advice.to_owned(),
             commands,
+            ..Remedy::new(advice)
         })
     }
 

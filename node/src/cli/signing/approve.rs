@@ -1,7 +1,7 @@
 //! `gridseal approve`: signs a pending action or confirms a proposed contract, after checking it against its
 //! digest.
 
-use ::causes::{Accepted, Cause as _};
+use ::causes::{Accepted, Cause as _, printed};
 use clap::Args;
 use gridseal_client::Client;
 use ledger::{Action, Digest, Role};
@@ -12,7 +12,6 @@ use super::context::Calendar;
 use super::shown::{self, Proposal};
 use super::{Connection, explain, say};
 use crate::cli::grants::{KeptGrant, Revocation};
-use crate::cli::printed_commands::as_called;
 use crate::cli::support::admin::BACKUP_WARNING;
 use crate::cli::{Failure, causes, refusals, text};
 use server::api::{details, summary, summary_epochs};
@@ -82,7 +81,7 @@ impl Approve {
             return Ok(());
         }
         if let Some(waiting) = answer.pending() {
-            say(&as_called(&format!("It is {waiting}.")));
+            say(&format!("It is {waiting}."));
             return Ok(());
         }
         // The response's type depends on the action. Those with a first epoch all have the fields of
@@ -105,8 +104,9 @@ impl Approve {
             .await?;
         let Some(item) = waiting.actions.first() else {
             return Err(Failure::Refused(format!(
-                "no action {} is pending for this key: it has taken effect, expired or was withdrawn; `gridseal pending` lists what waits",
-                self.what
+                "no action {} is pending for this key: it has taken effect, expired or was withdrawn; `{pending}` lists what waits",
+                self.what,
+                pending = printed("pending")
             )));
         };
         let calendar = Calendar::of(client).await?;
@@ -151,7 +151,10 @@ impl Approve {
         }
         // Its price may have changed since, and would then not match the digest.
         if shown.offer.as_ref().is_some_and(|offer| offer.confirmed) && Proposal::read(&shown).is_err() {
-            return refused("is confirmed already; `gridseal pending` has the digest of a waiting change");
+            return refused(&format!(
+                "is confirmed already; `{}` has the digest of a waiting change",
+                printed("pending")
+            ));
         }
         let proposal = Proposal::read(&shown)?;
         let calendar = Calendar::of(client).await?;

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use ::causes::complete;
 use gridseal_client::Client;
 use proofs::epoch_text;
 use protocol::request;
@@ -57,7 +58,8 @@ impl Calendar {
 
     /// The notes on a pending action: the contract that it changes, its deferral and the sums of its values.
     pub(super) fn action_notes(self, shown: &WaitingAction) -> Vec<String> {
-        let mut lines = Vec::from_iter(shown.about.clone());
+        let about = shown.about.as_deref();
+        let mut lines = Vec::from_iter(about.map(|about| complete(about, &shown.mentions)));
         if let Some(epoch) = shown.deferred_until {
             lines.push(format!(
                 "It can change what a confirmed contract delivers. It applies from the next epoch once all have signed, and otherwise from {}.",

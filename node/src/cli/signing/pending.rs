@@ -1,5 +1,6 @@
 //! `gridseal pending`: what waits for a key's signature.
 
+use ::causes::Command;
 use clap::Args;
 use config::identity::key_x;
 use gridseal_client::{ApiRequest, missing_in_words};
@@ -11,7 +12,7 @@ use serde_json::json;
 use super::context::Calendar;
 use super::shown::{self, Proposal};
 use super::{Connection, explain, say};
-use crate::cli::printed_commands::{command_line, quoted};
+use crate::cli::printed_commands::quoted;
 use crate::cli::support::client;
 use crate::cli::{Failure, text};
 use server::api::{quoted_id, summary, summary_epochs};
@@ -69,9 +70,10 @@ impl Pending {
                 "The seal of {} in epoch {epoch} waits for an auditor's approval.",
                 quoted_id(asset)
             ));
-            let asset = quoted(&format!("assetId={asset}"));
-            let epoch = calendar.argument(*epoch);
-            show_command("approve", &format!("call audit.approve {asset} epoch={epoch}"));
+            let approve = Command::new("call audit.approve")
+                .parameter("assetId", asset)
+                .parameter("epoch", calendar.argument(*epoch));
+            show_command("approve", &approve);
         }
         if actions.len() + proposals.len() + approvals.len() == 0 {
             say(match (self.signed, key) {
@@ -105,12 +107,14 @@ impl Pending {
                 quoted_id(&proposal.offer.offered_to)
             ));
         }
-        let cancel = format!("call contract.cancel {}", quoted(&format!("contractId={id}")));
+        let cancel = Command::new("call contract.cancel").parameter("contractId", id);
         if self.signed {
             show_command("withdraw", &cancel);
         } else {
-            let confirm = command_line("approve", &[id], &format!("--terms {}", proposal.digest));
-            text::say(&format!("  To confirm: {confirm}"));
+            let confirm = Command::new("approve")
+                .operand(id)
+                .option("terms", proposal.digest);
+            show_command("confirm", &confirm);
             show_command("decline", &cancel);
         }
         Ok(())
@@ -140,14 +144,17 @@ impl Pending {
             expires.unwrap_or_default().strftime("%Y-%m-%d %H:%M UTC")
         ));
         if self.signed {
-            show_command("withdraw", &format!("call access.withdraw digest={digest}"));
+            show_command(
+                "withdraw",
+                &Command::new("call access.withdraw").parameter("digest", digest),
+            );
         } else {
-            show_command("approve", &format!("approve {digest}"));
+            show_command("approve", &Command::new("approve").operand(digest));
         }
         Ok(())
     }
 }
 
-fn show_command(purpose: &str, arguments: &str) {
-    text::say(&format!("  To {purpose}: gridseal {arguments}"));
+fn show_command(purpose: &str, command: &Command) {
+    text::say(&format!("  To {purpose}: {}", command.printed()));
 }

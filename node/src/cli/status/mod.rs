@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use ::causes::{complete, printed};
 use admin::status::causes::Causes;
 use admin::status::problems::{self, Problem};
 use admin::status::{clocks, leadership, links, quarantine, stalemate, tls_rollout, unknown_keys};
@@ -22,7 +23,6 @@ use serde_json::{Value, json};
 use terminal::outln;
 use tokio::time::timeout;
 
-use super::printed_commands::as_called;
 use super::support::poll::Poll;
 use super::support::wait_notice::WaitNotice;
 use super::support::{certificate, client, cluster_file, dial_out, leader};
@@ -221,7 +221,7 @@ impl Findings {
             let node = report.status.as_ref().ok().map(|status| status.node);
             let node = node.or(self.listed.get(place).copied());
             let own = self.problems.iter().filter(|problem| Some(problem.node) == node);
-            let texts = own.map(|problem| as_called(&problem.text));
+            let texts = own.map(Problem::printed);
             report.to_json(texts.chain(report.unreadable()).collect(), &self.causes)
         };
         let list = self.reports.iter().enumerate().map(with_problems).collect();
@@ -264,7 +264,7 @@ impl Findings {
             outln!("{text}");
         }
         for problem in problems {
-            text::say(&problem.text);
+            text::say(&problem.printed());
         }
 
         let awaited = certificate::awaited(statuses.iter().copied()).map(ToString::to_string);
@@ -429,20 +429,23 @@ fn unasked_voters(statuses: &[&NodeStatus], listed: &[u64]) -> Vec<Vec<String>> 
 }
 
 fn notes(statuses: &[&NodeStatus], causes: &Causes) -> Vec<String> {
-    let mut notes: Vec<String> = statuses
-        .iter()
-        .flat_map(|status| &status.notices)
-        .cloned()
-        .collect();
-    let mut seen = BTreeSet::new();
-    notes.retain(|note| seen.insert(note.clone()));
     // The reason for refusing values is already listed as a problem.
-    notes.retain(|note| {
+    let is_problem = |notice: &String| {
         statuses
             .iter()
-            .all(|status| status.refusing_values.as_ref() != Some(note))
-    });
-    notes.extend(causes.notes());
+            .any(|status| status.refusing_values.as_ref() == Some(notice))
+    };
+    let mut seen = BTreeSet::new();
+    let mut notes = Vec::new();
+    for status in statuses {
+        for notice in &status.notices {
+            if !is_problem(notice) && seen.insert(notice) {
+                notes.push(complete(notice, &status.mentions));
+            }
+        }
+    }
+
+    notes.extend(causes.notes().iter().map(::causes::Message::printed));
     match Vec::from_iter(causes.dial_outs.iter().copied())[..] {
         [] => {}
         [node] => notes.push(format!("node {node} only dials out")),
@@ -450,9 +453,8 @@ fn notes(statuses: &[&NodeStatus], causes: &Causes) -> Vec<String> {
     }
     notes.extend(links::notes(statuses, causes));
     if statuses.iter().any(|status| status.unendorsed > 0) {
-        let note = "a change of voters or admins lacks its endorsement, so bills may not verify against the genesis; if this lasts, \
-                    the admins run `gridseal member endorse`";
-        notes.push(note.to_owned());
+        notes.push(format!("a change of voters or admins lacks its endorsement, so bills may not verify against the genesis; if this lasts, \
+             the admins run `{}`", printed("member endorse")));
     }
     notes
 }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use ::causes::Command;
 use clap::Args;
 use config::identity::{self, sign_envelope};
 use ed25519_dalek::{Signer as _, SigningKey};
@@ -151,8 +152,12 @@ pub(in crate::cli) fn pending_notice(response: &ApiResponse) -> Result<Option<St
         return Ok(None);
     }
     let Pending { pending, missing, .. } = response.decode()?;
-    Ok(Some(crate::cli::printed_commands::as_called(&format!(
-        "Signed, but not in force yet: {} more admin(s) must run the same command, or: gridseal approve {pending} --key data/admin.key",
-        missing.admins
-    ))))
+    Ok(Some(format!(
+        "Signed, but not in force yet: {} more admin(s) must run the same command, or: {}",
+        missing.admins,
+        Command::new("approve")
+            .operand(pending)
+            .option("key", "data/admin.key")
+            .printed()
+    )))
 }

@@ -6,6 +6,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use ::causes::printed;
 use clap::Args;
 use config::{identity, split_scheme};
 use futures::stream::{FuturesUnordered, StreamExt as _};
@@ -145,9 +146,15 @@ pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Fail
         return Err(Failure::Usage(why));
     }
     let start = if nodes.iter().all(|node| is_loopback(node)) && !cluster_file::is_production() {
-        "Start it with `gridseal up` (and the same --data and --cluster, if any)"
+        format!(
+            "Start it with `{}` (and the same --data and --cluster, if any)",
+            printed("up")
+        )
     } else {
-        "Start each node on its host, with `gridseal node` or as a service"
+        format!(
+            "Start each node on its host, with `{}` or as a service",
+            printed("node")
+        )
     };
     Err(Failure::Unavailable(format!(
         "connection refused at {}: is the cluster up? {start}, or name another node with --node",

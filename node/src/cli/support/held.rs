@@ -1,5 +1,6 @@
 //! Says what lifts the hold of an asset that can't be sealed.
 
+use ::causes::Command;
 use proofs::epoch_text;
 use protocol::id_text::quoted_id;
 use protocol::response::books::seal::Held;
@@ -15,10 +16,13 @@ pub(in crate::cli) const CORRECT: &str =
 
 /// The remedy for `approval_missing`.
 pub(in crate::cli) fn approve(asset: &str, epoch: u64, epoch_ms: u64) -> String {
-    let epoch = epoch_text::start(epoch, epoch_ms);
-    let asset = quoted(&format!("assetId={asset}"));
+    let approve = Command::new("call audit.approve")
+        .parameter("assetId", asset)
+        .parameter("epoch", epoch_text::start(epoch, epoch_ms))
+        .option("key", "FILE");
     format!(
-        "its auditors run `gridseal call audit.approve {asset} epoch={epoch} --key FILE`, or an admin changes its rule with audit.setRule"
+        "its auditors run `{}`, or an admin changes its rule with audit.setRule",
+        approve.printed()
     )
 }
 

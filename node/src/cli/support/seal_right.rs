@@ -1,5 +1,6 @@
 //! Decides whether the client's key may seal whole epochs, before a command tries or advises that.
 
+use ::causes::printed;
 use config::identity::key_x;
 use gridseal_client::Client;
 use proofs::bill::MOST_EPOCHS;
@@ -67,10 +68,7 @@ pub(in crate::cli) fn how_to_seal(may_seal: bool, first: u64, last: u64, epoch_m
     // One command takes only a limited period, and an import may span years.
     let commands = (first..=last).step_by(MOST_EPOCHS as usize).map(|from| {
         let to = last.min(from + MOST_EPOCHS - 1);
-        format!(
-            "`gridseal seal {}`",
-            epoch_text::period_options(from, to, epoch_ms)
-        )
+        format!("`{}`", epoch_text::seal_command(from, to, epoch_ms).printed())
     });
     format!("run {}", Vec::from_iter(commands).join(" and "))
 }
@@ -86,12 +84,12 @@ pub(in crate::cli) async fn check(client: &Client) -> Result<bool, Failure> {
             ));
             Ok(false)
         }
-        Sealer::Nobody => Err(Failure::Refused(
-        "--seal needs the role `operator` on `*`, which the admins can grant with `gridseal role grant`; nothing was booked. Leave out \
-             --seal, and let each operator seal its assets or the admins turn on automatic sealing with `access.setSealPolicy`"
-            .to_owned(),
-    ))
-}
+        Sealer::Nobody => Err(Failure::Refused(format!(
+            "--seal needs the role `operator` on `*`, which the admins can grant with `{}`; nothing was booked. Leave out \
+             --seal, and let each operator seal its assets or the admins turn on automatic sealing with `access.setSealPolicy`",
+            printed("role grant")
+        ))),
+    }
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ use std::net::{TcpListener, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use ::causes::{Command, printed};
 use admin::founding::NewCluster;
 use clap::Args;
 use config::{Cluster, api_url, identity};
@@ -30,7 +31,7 @@ use super::fault_controller::FaultController;
 use super::founding_zone::FoundingZone;
 use super::node::founding::Founding;
 use super::node::log_filter;
-use super::printed_commands::{self, as_called, quoted};
+use super::printed_commands::{self, quoted};
 use super::support::cluster_file::openness;
 use super::support::poll::Poll;
 use super::support::wait_notice::WaitNotice;
@@ -226,7 +227,7 @@ impl Up {
         if adopts {
             let kept = rules::begin_with(&client, &self.place.data, self.rules.number()).await?;
             if !kept.is_empty() {
-                errln!("{}", as_called(&kept));
+                errln!("{kept}");
             }
         } else {
             self.rules.compare(&Client::new(ready.clone(), TIMEOUT)).await?;
@@ -257,10 +258,7 @@ impl Up {
             // Keep the cluster running: the demonstration may have failed only because users have added their
             // own data.
             Err(failure) if !self.once => {
-                errln!(
-                    "The demonstration ended early: {}",
-                    as_called(&failure.to_string())
-                );
+                errln!("The demonstration ended early: {failure}");
                 false
             }
             outcome => outcome?,
@@ -300,7 +298,7 @@ impl Up {
             if let Some(next) = next
                 && let Err(failure) = live.run(next, self.live).await
             {
-                errln!("{}", as_called(&failure.to_string()));
+                errln!("{failure}");
             }
             if let Some(street) = street
                 && let Err(failure) = street.run(self.live_epochs, &self.agent).await
@@ -343,26 +341,29 @@ impl Up {
 
     /// Example commands to copy. `shown` means that the demonstration has run, so its data exists.
     fn hints(&self, cluster: &Cluster, shown: bool) -> String {
-        let mut hints = vec!["gridseal status".to_owned()];
+        let mut hints = vec![Command::new("status")];
         if shown {
-            let path = |path: &Path| quoted(&path.display().to_string());
-            let proof = path(&self.place.data.join("proof.json"));
-            let genesis = path(&identity::genesis_path(&self.place.data));
-            hints.push(format!("gridseal verify {proof} --genesis {genesis}"));
+            let proof = self.place.data.join("proof.json");
+            let genesis = identity::genesis_path(&self.place.data);
+            hints.push(
+                Command::new("verify")
+                    .operand(proof.display())
+                    .option("genesis", genesis.display()),
+            );
         }
 
         // Only a development cluster takes unsigned calls and faults.
         if cluster.development && !self.market {
-            hints.extend(help::TRADE.map(str::to_owned));
+            hints.extend(help::TRADE.map(Command::new));
         }
         if cluster.development
             && let [_, _, .., last] = &cluster.nodes[..]
         {
-            hints.push(format!("gridseal break partition {}", last.id));
-            hints.push("gridseal break heal".to_owned());
+            hints.push(Command::new("break partition").operand(last.id));
+            hints.push(Command::new("break heal"));
         }
 
-        let lines = hints.iter().map(|hint| format!("  {}\n", as_called(hint)));
+        let lines = hints.iter().map(|hint| format!("  {}\n", hint.printed()));
         lines.collect()
     }
 }
@@ -441,8 +442,9 @@ fn lock(data: &Path) -> Result<File, Failure> {
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => Err(Failure::Usage(format!(
-            "{}: another `gridseal up` is running in this directory; stop it, or choose another directory with --data DIR",
-            data.display()
+            "{}: another `{up}` is running in this directory; stop it, or choose another directory with --data DIR",
+            data.display(),
+            up = printed("up")
         ))),
         Err(TryLockError::Error(error)) => Err(Failure::Usage(format!("{}: {error}", path.display()))),
     }
@@ -470,7 +472,8 @@ fn free_ports(cluster: &Cluster) -> Result<(), Failure> {
                 let id = node.id;
                 let mend = if cluster.is_shipped() {
                     format!(
-                        "Otherwise write a cluster file, `gridseal up --print-cluster > cluster.toml`, and change node {id}'s {field} there"
+                        "Otherwise write a cluster file, `{}`, and change node {id}'s {field} there",
+                        printed("up --print-cluster > cluster.toml")
                     )
                 } else {
                     format!("Otherwise change node {id}'s {field} in {}", cluster.source)

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use ::causes::{Command, printed};
 use config::{Cluster, SHIPPED, Tls, identity};
 use terminal::errln;
 use toml::{Table, Value};
@@ -32,8 +33,12 @@ pub(super) fn with_count(
         let founders = identity::load_genesis(data)?.nodes.len();
         if founders != count {
             return Err(refused(format!(
-                "was founded with {founders}. Start another one in a new directory, as with `gridseal up --nodes {count} --data \
-                 data-{count}`, or change its members with `gridseal member`"
+                "was founded with {founders}. Start another one in a new directory, as with `{}`, or change its members with `{member}`",
+                Command::new("up")
+                    .option("nodes", count)
+                    .option("data", format_args!("data-{count}"))
+                    .printed(),
+                member = printed("member")
             )));
         }
     }

@@ -12,7 +12,7 @@ mod wording;
 
 use std::path::{Path, PathBuf};
 
-use ::causes::{Accepted, Cause as _, Report};
+use ::causes::{Accepted, Cause as _, Report, printed};
 use books::InputLimit;
 use books::files::FileError;
 use books::verify::{Error, Recoveries, TrustedKeys, bill, clearing, community, seals};
@@ -186,9 +186,10 @@ impl Verify {
         }
         if let Some(place) = texts.iter().position(|text| is_page(text)) {
             return Err(Failure::Usage(format!(
-                "{}: a seller's invoice proves nothing by itself. Make your own bill of its period with `gridseal bill`, and name \
+                "{}: a seller's invoice proves nothing by itself. Make your own bill of its period with `{bill}`, and name \
                  that bill's proof too",
-                self.file[place].display()
+                self.file[place].display(),
+                bill = printed("bill")
             )));
         }
 

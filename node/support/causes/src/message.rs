@@ -157,9 +157,13 @@ mod tests {
     #[test]
     fn a_message_keeps_the_commands_of_its_parts() {
         let advice = message!("run `{seal}`"; seal = Command::new("seal").option("at", 7));
-        let message = message!("{}: {advice}, or `{seal}`", "held"; seal = Command::new("seal"), advice = advice);
+        let message =
+            message!("{}: {advice}, or `{seal}`", "held"; seal = Command::new("seal"), advice = advice);
 
-        assert_eq!(message.text, "held: run `gridseal seal --at 7`, or `gridseal seal`");
+        assert_eq!(
+            message.text,
+            "held: run `gridseal seal --at 7`, or `gridseal seal`"
+        );
         assert_eq!(
             on_laptop(&message),
             "held: run `t/g seal --at 7 --node a:1`, or `t/g seal --node a:1`"

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use causes::printed;
 use futures::future::BoxFuture;
 use hyper::Uri;
 use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
@@ -133,8 +134,11 @@ fn explain(error: io::Error) -> io::Error {
     use rustls::Error::{InvalidCertificate, InvalidMessage};
     let why = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)) => {
-            "the certificate's issuer is not trusted; name its certificate with --ca FILE, or as tls.ca in the cluster file. \
-             If the node has a new certificate, get the current certificates.pem, or run `gridseal member add` with its new card"
+            &format!(
+                "the certificate's issuer is not trusted; name its certificate with --ca FILE, or as tls.ca in the cluster file. \
+                 If the node has a new certificate, get the current certificates.pem, or run `{}` with its new card",
+                printed("member add")
+            )
         }
         Some(InvalidCertificate(CertificateError::Other(other)))
             if matches!(other.0.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity)) =>
@@ -144,7 +148,7 @@ fn explain(error: io::Error) -> io::Error {
         Some(InvalidMessage(_)) => "this port doesn't serve HTTPS; try the address without https://",
         _ => return error,
     };
-    io::Error::new(error.kind(), why)
+    io::Error::new(error.kind(), why.to_owned())
 }
 
 /// A connection to a node, with or without TLS.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use causes::{Accepted, Cause};
+use causes::{Accepted, Cause, printed};
 use ledger::PublicKey;
 use ledger::crypto::jws::base64url_decode;
 use serde::Deserialize;
@@ -279,9 +279,11 @@ impl Located<'_> {
             };
             if let Some(text) = &node.public_key {
                 let key = base64url_decode(text.get_ref()).and_then(|bytes| bytes.try_into().ok());
-                let expected =
-                    "expected a public key as `gridseal keys` prints it (x): 43 characters of base64url";
-                let key = key.ok_or_else(|| invalid(text, "public_key", expected))?;
+                let expected = format!(
+                    "expected a public key as `{}` prints it (x): 43 characters of base64url",
+                    printed("keys")
+                );
+                let key = key.ok_or_else(|| invalid(text, "public_key", &expected))?;
                 tls.pinned.insert(id, PublicKey(key));
             }
             match (&node.https_cert, &node.https_key) {

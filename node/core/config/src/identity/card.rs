@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use causes::printed;
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::{base64url, base64url_decode};
@@ -118,10 +119,13 @@ impl Card {
             .trim_start()
             .starts_with(gridseal_client::key_file::KEY_MAGIC)
         {
-            return Err("this is a secret key, not a card; keep it on its machine, and send what `gridseal keys card` prints".to_owned());
+            return Err(format!(
+                "this is a secret key, not a card; keep it on its machine, and send what `{}` prints",
+                printed("keys card")
+            ));
         }
         let json: CardJson = serde_json::from_str(text)
-            .map_err(|error| format!("not a card as `gridseal keys card` prints it: {error}"))?;
+            .map_err(|error| format!("not a card as `{}` prints it: {error}", printed("keys card")))?;
         if json.format != FORMAT {
             return Err(format!("format is {:?}, expected {FORMAT:?}", json.format));
         }
@@ -150,7 +154,10 @@ impl Card {
             .zip(&json.signatures)
             .all(signed)
         {
-            return Err("the card was changed after it was signed; its party makes a new one with `gridseal keys card`".to_owned());
+            return Err(format!(
+                "the card was changed after it was signed; its party makes a new one with `{}`",
+                printed("keys card")
+            ));
         }
         let certificate = json
             .certificate

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use causes::printed;
 use ledger::log::generation::{Lineage, Recovery};
 use ledger::{Genesis, NodeId, PublicKey};
 use serde::{Deserialize, Serialize};
@@ -88,7 +89,7 @@ fn load(data: &Path, genesis: &Genesis) -> Result<Option<GenerationJson>, Identi
     let invalid = |why: &dyn std::fmt::Display| {
         IdentityError::file(
             &path,
-            format!("{why}; copy the one that `gridseal recover` wrote"),
+            format!("{why}; copy the one that `{}` wrote", printed("recover")),
         )
     };
     let json: GenerationJson = serde_json::from_str(&text).map_err(|error| invalid(&error))?;

@@ -29,6 +29,7 @@ mod time_zone;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use causes::{Command, printed};
 use ed25519_dalek::SigningKey;
 use ledger::crypto::jws::thumbprint;
 use ledger::{Genesis, PublicKey, Timestamp};
@@ -66,10 +67,10 @@ pub struct Identity {
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// The genesis file is missing.
-    #[error("{}: no such file; check the working directory, or copy it from a node of the cluster. Only a new cluster needs `gridseal keys init`", .0.display())]
+    #[error("{}: no such file; check the working directory, or copy it from a node of the cluster. Only a new cluster needs `{}`", .0.display(), printed("keys init"))]
     NoGenesis(PathBuf),
     /// The peers' key file is missing.
-    #[error("{}: no such file; copy it from another node of the cluster: all have the same (`gridseal keys init` made it)", .0.display())]
+    #[error("{}: no such file; copy it from another node of the cluster: all have the same (`{}` made it)", .0.display(), printed("keys init"))]
     NoPeersKey(PathBuf),
     /// A file can't be read, written or parsed.
     #[error("{}: {what}", path.display())]
@@ -316,8 +317,8 @@ fn refuse_backup(dir: &Path) -> Result<(), IdentityError> {
         Err(IdentityError::file(
             dir,
             format!(
-                "this is a backup; restore it with `gridseal recover --from {}`",
-                dir.display()
+                "this is a backup; restore it with `{}`",
+                Command::new("recover").option("from", dir.display()).printed()
             ),
         ))
     } else {

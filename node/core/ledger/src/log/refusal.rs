@@ -534,8 +534,15 @@ impl Refusal {
             Refusal::UnknownKey {} => vec![remedies::replace_node_key()],
             Refusal::OverBudget { .. } => vec![remedies::seal()],
             Refusal::AwaitingSeals { .. } => vec![remedies::status()],
-            Refusal::CoveredByTotals { meter, time, reading, .. } => vec![remedies::continue_from(meter, *time, *reading)],
-            Refusal::CoveredByReadings { meter, epoch, label, flow } => vec![remedies::clear_readings(meter, *epoch, label, *flow)],
+            Refusal::CoveredByTotals {
+                meter, time, reading, ..
+            } => vec![remedies::continue_from(meter, *time, *reading)],
+            Refusal::CoveredByReadings {
+                meter,
+                epoch,
+                label,
+                flow,
+            } => vec![remedies::clear_readings(meter, *epoch, label, *flow)],
             Refusal::ReadingUnfinished { .. } => vec![remedies::update_reading(), remedies::exchange()],
             Refusal::InBatch { refusal, .. } => refusal.mentions(),
             _ => Vec::new(),

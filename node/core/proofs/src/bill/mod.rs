@@ -90,4 +90,4 @@ pub use proof::{FORMAT, Proof, Since};
 #[doc(hidden)]
 pub use proof::{Signed, confirmation_bytes};
 pub use render::Format;
-pub use summary::Bill;
+pub use summary::{Bill, mentions};

@@ -18,8 +18,8 @@ pub(crate) mod waiters;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use causes::Message;
 use bytes::Bytes;
+use causes::Message;
 use futures::future::BoxFuture;
 use ledger::log::generation::Lineage;
 use ledger::state::archive::EvictionPolicy;

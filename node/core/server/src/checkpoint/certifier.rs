@@ -229,9 +229,7 @@ impl Task<'_> {
         if !self.has_digests {
             let kept = kept_log.as_ref().map(|log| &log.contents);
             if let Err(error) = add_digests(ledger, kept, &self.certifier.attachments).await {
-                return Some(format!(
-                    "a file from before rules {RULES} can't be hashed: {error}"
-).into());
+                return Some(format!("a file from before rules {RULES} can't be hashed: {error}").into());
             }
             self.has_digests = true;
         }
@@ -377,8 +375,8 @@ impl Task<'_> {
                     "no majority has signed checkpoint {index}. Check that these nodes run without an alarm and with their registered keys: {}",
                     missing.join(", ")
 ).into()
-} else {
-return Some(tally.certificate(endorsements));
+            } else {
+                return Some(tally.certificate(endorsements));
             };
 
             // Former voters may never answer, and a newer checkpoint shouldn't wait for this one. In both

@@ -50,7 +50,9 @@ pub(crate) fn lost_disk_remedy(node: NodeId) -> Message {
 /// The commands that the reason for a node's stop or failed start may have. That reason is plain text, because
 /// `raft` gives some, and knows nothing of commands.
 pub fn commands_of_stop(node: NodeId) -> Vec<Command> {
-    lost_disk_remedy(node).mentioning(&Command::new("member")).mentions
+    lost_disk_remedy(node)
+        .mentioning(&Command::new("member"))
+        .mentions
 }
 
 fn no_permit(node: NodeId) -> Message {
@@ -242,8 +244,8 @@ impl FoundingGuard {
             if self.is_new {
                 if let Some(record) = &self.record {
                     record.write(*known).await;
-}
-return Some(reason.text);
+                }
+                return Some(reason.text);
             }
             notice = Some(reason);
         }

@@ -143,7 +143,9 @@ pub(crate) async fn run(disk: Arc<dyn Disk>, replica: Replica, notices: Notices,
     let started = Instant::now();
     while replica.fault().borrow().is_none() && replica.status().role != raft::Role::Stopped {
         match advance(&*disk, &replica).await {
-            Ok(Some(state)) => notices.advise(DIR, Some(state.notice(node, &recovery_advice(&replica, started)))),
+            Ok(Some(state)) => {
+                notices.advise(DIR, Some(state.notice(node, &recovery_advice(&replica, started))))
+            }
             Ok(None) => {
                 replica.end_quarantine();
                 events.set_rollback(None);

@@ -264,9 +264,9 @@ pub(crate) async fn compute(
         Invoices { result, run }
     });
     if !is_new && invoices.as_ref().ok().map(|invoices| invoices.run.digest()) != query.recorded {
-        return Err(RunError::CannotBill(format!(
-            "the statements and terms of {month} don't give the recorded run"
-        ).into()));
+        return Err(RunError::CannotBill(
+            format!("the statements and terms of {month} don't give the recorded run").into(),
+        ));
     }
     Ok(Computed {
         number,

@@ -109,10 +109,13 @@ impl Summary {
             _ => None,
         };
         summary.ok_or_else(|| {
-            RunError::CannotBill(format!(
-                "billing run {} has a format that this build can't read; upgrade it",
-                run.number
-            ).into())
+            RunError::CannotBill(
+                format!(
+                    "billing run {} has a format that this build can't read; upgrade it",
+                    run.number
+                )
+                .into(),
+            )
         })
     }
 }
@@ -243,9 +246,7 @@ pub(super) fn epoch(number: u64) -> Epoch {
 
 pub(super) fn before_start(terms: &Terms, month: Month) -> RunError {
     let start = terms.calendar.date(terms.start);
-    RunError::CannotBill(format!(
-        "the community has no terms for {month}: it starts on {start}"
-    ).into())
+    RunError::CannotBill(format!("the community has no terms for {month}: it starts on {start}").into())
 }
 
 fn decode_terms(document: &Document) -> Result<Terms, RunError> {

@@ -120,7 +120,7 @@ impl ParentChannel {
 
     /// Sends a request to the parent and returns the faults that are active afterwards.
     pub(crate) async fn ask(&self, request: ParentRequest) -> Result<FaultState, Message> {
- match self.exchange(request).await {
+        match self.exchange(request).await {
             Some(ParentMessage::Answer(answer)) => Ok(answer?),
             _ => Err(gone()),
         }
@@ -128,7 +128,7 @@ impl ParentChannel {
 
     /// Switches or shows live trading.
     pub(crate) async fn live(&self, command: LiveCommand) -> Result<LiveStatus, Message> {
- match self.exchange(ParentRequest::Live(command)).await {
+        match self.exchange(ParentRequest::Live(command)).await {
             Some(ParentMessage::Live(answer)) => Ok(answer?),
             _ => Err(gone()),
         }

@@ -45,9 +45,9 @@ async fn transfer(replica: &Replica, to: NodeId) -> Result<(), AdminError> {
 
     Err(match replica.transfer_leader(Some(to)).await {
         Ok(leader) if leader == to => return Ok(()),
-        Ok(leader) => AdminError::Impossible(format!(
-            "node {to} did not win the election; node {leader} leads now"
-        ).into()),
+        Ok(leader) => AdminError::Impossible(
+            format!("node {to} did not win the election; node {leader} leads now").into(),
+        ),
         Err(ChangeError::NotLeader { leader }) => AdminError::NotLeader { leader },
         Err(ChangeError::Refused(why)) => AdminError::Impossible(message!(
             "{why}. Leadership was not transferred; choose a voter that `{status}` shows as healthy";
@@ -103,7 +103,8 @@ async fn snapshot(
 fn snapshot_error(error: WaitError) -> AdminError {
     match error {
         WaitError::Deadline => AdminError::Unknown(
-            "the snapshot timed out; it may still be running, or waiting for all blocks to be certified".into(),
+            "the snapshot timed out; it may still be running, or waiting for all blocks to be certified"
+                .into(),
         ),
         WaitError::Stopped => AdminError::Stopping,
     }

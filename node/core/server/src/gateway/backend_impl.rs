@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use causes::Message;
 use bytes::Bytes;
+use causes::Message;
 use config::identity;
 use ed25519_dalek::Signer;
 use ledger::log::generation::Lineage;

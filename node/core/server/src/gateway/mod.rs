@@ -364,7 +364,12 @@ impl Gateway {
 
     /// Why the log can't be compacted, if so.
     pub fn checkpoint_problem(&self) -> Option<String> {
-        self.inner.peers.checkpoints.current().problem.map(|problem| problem.text)
+        self.inner
+            .peers
+            .checkpoints
+            .current()
+            .problem
+            .map(|problem| problem.text)
     }
 
     /// Describes the last refused snapshot or file of each sender.

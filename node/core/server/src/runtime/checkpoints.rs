@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use causes::{Message, message};
 use bytes::Bytes;
+use causes::{Message, message};
 use ledger::checkpoint::DigestCache;
 use ledger::{Body, Digest, Entry, NodeId, PublicKey, Signature, Timestamp};
 use parking_lot::Mutex;

@@ -29,7 +29,7 @@ impl<'a> HeldSummary<'a> {
     /// The notice, if anything is held. Anybody may read the status, so with private reads it names no asset.
     pub(crate) fn notice(&self, is_private: bool, epoch_ms: u64) -> Option<Message> {
         let first = self.epochs.first()?;
-        
+
         let cause = |(asset, code): (&&AssetId, &&str)| {
             if is_private {
                 (*code).to_owned()

@@ -33,6 +33,7 @@ pub use self::error::StartError;
 use self::setup::Setup;
 use self::state::SharedState;
 use crate::base::seams::{LocalUsers, Seams};
+pub use crate::cluster::founding::commands_of_stop;
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::Gateway;
 use crate::runtime::supervisor::Supervisor;

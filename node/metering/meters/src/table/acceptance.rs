@@ -3,6 +3,8 @@
 //! See "What a file states wins" in `docs/reference/meter-tables.md`, and "Saved layouts and strict reading"
 //! in `docs/reference/layouts.md`.
 
+use causes::printed;
+
 use crate::base::decision::{Assumption, Reason, Strict};
 use crate::base::error::Error;
 use crate::output::report::Report;
@@ -20,7 +22,10 @@ pub(super) fn check_step_change(given: &Layout, report: &mut Report) -> Result<(
     }
 
     let finding = format!("line {line}: either {}, or rows have been lost", guess.what);
-    let condition = "If it changes, split the file there, or read it by a layout from `gridseal import --save-layout`. If rows are missing";
+    let condition = format!(
+        "If it changes, split the file there, or read it by a layout from `{}`. If rows are missing",
+        printed("import --save-layout")
+    );
     Err(Error::ask(guess.point, finding, guess.advice).provided(condition))
 }
 
@@ -46,8 +51,9 @@ pub(super) fn check_strictly(
         return Ok(());
     };
     Err(Error::Unreadable(format!(
-        "the layout doesn't say that {}, and strict reading doesn't guess. If that is right, save a new layout with `gridseal import --save-layout`; otherwise use {}",
+        "the layout doesn't say that {}, and strict reading doesn't guess. If that is right, save a new layout with `{import}`; otherwise use {}",
         guess.what,
-        guess.advice.render(given.syntax)
+        guess.advice.render(given.syntax),
+        import = printed("import --save-layout")
     )))
 }

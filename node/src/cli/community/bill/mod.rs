@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::{Accepted, Report};
+use ::causes::{Accepted, Report, complete};
 use clap::Args;
 use community::{Invoice, Month};
 use config::identity;
@@ -259,7 +259,7 @@ impl Command {
                 "values are {CONTRARY}:\n{}\nImport them again with the right `flow` in their layout, or correct `direction` in the file",
                 list(&run.completeness.wrong_direction).join("\n")
             )),
-            (None, Some(obstacle)) => refuse(&obstacle.message),
+            (None, Some(obstacle)) => refuse(&complete(&obstacle.message, &obstacle.mentions)),
             (None, None) => refuse("the node returned no signed run"),
         };
         if matches!(result, Err(Failure::Refused(_)))

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use ::causes::{Accepted, complete, printed};
 use ::community::{Invoice, Month, Proof};
-use causes::Accepted;
 use gridseal_client::{ApiRequest, Error};
 use protocol::Call;
 use protocol::request::community;
@@ -98,7 +98,7 @@ impl<'a> Requests<'a> {
             let unsealed: Vec<u64> = unsealed.flat_map(|span| span.first..=span.last).collect();
             let why = match &run.obstacle {
                 Some(obstacle) if matches!(obstacle.code.as_str(), "unsealed" | "no_quorum") => {
-                    obstacle.message.clone()
+                    complete(&obstacle.message, &obstacle.mentions)
                 }
                 None if !run.recorded && !unsealed.is_empty() => {
                     format!("{} quarter-hours await a seal or a certificate", unsealed.len())
@@ -118,7 +118,8 @@ impl<'a> Requests<'a> {
                 .await
             {
                 return Err(Failure::Unavailable(format!(
-                    "nothing was billed: {why}; see `gridseal status`, and try again once the month is sealed"
+                    "nothing was billed: {why}; see `{}`, and try again once the month is sealed",
+                    printed("status")
                 )));
             }
             notice.on(&terminal::printable(&why));
@@ -173,7 +174,7 @@ impl<'a> Requests<'a> {
                     "cannot_bill" => Err(Error::Refused(format!(
                         "{}: {}",
                         self.session.file.display(),
-                        response.message()
+                        response.printed_message()
                     ))),
                     _ => response.parse::<Polled<T>>(&request.action),
                 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use ::causes::printed;
 use gridseal_client::Client;
 use meters::Clock;
 use protocol::response::books::epoch::EpochSummary;
@@ -23,10 +24,11 @@ pub(super) async fn wait(client: &Client, mut epochs: BTreeSet<u64>, clock: &Clo
     while let Some(first) = epochs.first() {
         if !poll.again().await {
             return Err(Failure::Unavailable(format!(
-                "the values are booked, but {} quarter-hours from {} on are not certified. `gridseal status` shows held assets and \
+                "the values are booked, but {} quarter-hours from {} on are not certified. `{status}` shows held assets and \
                  missing nodes; run this import again to go on waiting",
                 epochs.len(),
-                clock.moment(*first)
+                clock.moment(*first),
+                status = printed("status")
             )));
         }
         let before = epochs.len();

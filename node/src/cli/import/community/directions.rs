@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ::causes::printed;
 use community::{Direction, Meter, Terms};
 use import::tidy;
 use meters::{DailyProfile, Value};
@@ -96,10 +97,9 @@ impl<'a> Directions<'a> {
             return Ok(());
         }
         Err(Failure::Usage(format!(
-            "{}; nothing was booked. If the file is misread, move it to an entry of its own in `files`, with a layout from `gridseal import \
-             --save-layout LAYOUT --flow fed-in FILE` (or --flow drawn). If it is right, declare the meter as {{ id = \"…\", direction = \"drawn\" }} \
+            "{}; nothing was booked. If the file is misread, move it to an entry of its own in `files`, with a layout from \
+             `{import_fed-in}` (or --flow drawn). If it is right, declare the meter as {{ id = \"…\", direction = \"drawn\" }} \
              (or \"fed-in\", \"both\", \"net\")",
-            findings.join("; ")
-        )))
+            findings.join("; "), import_fed-in = printed("import --save-layout LAYOUT --flow fed-in FILE"))))
     }
 }

@@ -10,6 +10,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use ::causes::printed;
 use ::community::layout::Ids;
 use clap::Args;
 use formatting::abridged_list;
@@ -246,10 +247,9 @@ impl Community<'_> {
         (!meters.is_empty()).then(|| {
             format!(
                 "not booked, because no member in {} has these meters: {}. For a new or exchanged meter, add it to its member's \
-                 `meters`, run `gridseal community apply`, and import again",
+                 `meters`, run `{community_apply}`, and import again",
                 self.file.display(),
-                abridged_list(meters, NAMED)
-            )
+                abridged_list(meters, NAMED), community_apply = printed("community apply"))
         })
     }
 
@@ -271,9 +271,10 @@ impl Community<'_> {
             .collect();
         if !new.is_empty() {
             return Err(Failure::Refused(format!(
-                "the cluster lacks these meters of {}: {}; nothing was booked. Run `gridseal community apply` first",
+                "the cluster lacks these meters of {}: {}; nothing was booked. Run `{community_apply}` first",
                 self.file.display(),
-                abridged_list(&new, NAMED)
+                abridged_list(&new, NAMED),
+                community_apply = printed("community apply")
             )));
         }
         Ok(assets)

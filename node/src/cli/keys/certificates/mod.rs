@@ -5,13 +5,13 @@ mod wording;
 
 use std::path::{Path, PathBuf};
 
+use ::causes::printed;
 use clap::Args;
 use config::identity;
 use ledger::NodeId;
 use terminal::outln;
 
 use self::plan::Plan;
-use crate::cli::printed_commands::as_called;
 use crate::cli::support::cluster_file;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::{self, MemberFiles};
@@ -63,10 +63,11 @@ impl Certificates {
     pub(super) fn run(self) -> Result<(), Failure> {
         let data = &self.place.data;
         if identity::load_genesis(data)?.is_joint() {
-            return Err(at(data)(
+            return Err(at(data)(format!(
                 "belongs to a jointly founded cluster, whose certificates are in the parties' cards. To renew yours, repeat \
-                 `gridseal keys card` with --renew",
-            ));
+                 `{}` with --renew",
+                printed("keys card")
+            )));
         }
 
         let file = cluster_path(&self.place);
@@ -82,7 +83,7 @@ impl Certificates {
 
         let plan = Plan::of_running_cluster(files, data, &renewed, SystemClock.now())?;
         plan.write()?;
-        outln!("{}", as_called(&wording::updated(&plan, &file)?));
+        outln!("{}", wording::updated(&plan, &file)?);
         Ok(())
     }
 }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use ::causes::printed;
 use config::identity::host_certificate::host_of;
 use ledger::Timestamp;
 use proofs::table;
@@ -13,9 +14,6 @@ use crate::cli::support::member_files::https_api;
 const RELOAD: &str = "Copy in the order of the table, so that no client meets a certificate that it doesn't know. A running node switches \
     to its new certificate by itself.";
 const RESTART: &str = "Restart each running node whose address has changed, one at a time.";
-const ROLLOUT: &str = "The cluster file now has peers = \"preferred\", so that the nodes can change to TLS one at a time. Begin with the last \
-    node of the file: stop it, copy its files, and start it. Then give the clients their files, and go on with the other nodes. \
-    Finally, `gridseal status` asks you to delete that line, and to restart each node again.";
 
 /// What `keys init` says about the certificates that it has made.
 pub(super) fn founded(plan: &Plan, cluster_file: &Path) -> Result<String, Failure> {
@@ -45,7 +43,7 @@ pub(super) fn updated(plan: &Plan, cluster_file: &Path) -> Result<String, Failur
 
     lines.push(format!("\n{}\n", destinations(plan, cluster_file)?));
     if plan.begins_rollout {
-        lines.push(ROLLOUT.to_owned());
+        lines.push(rollout());
     } else if has_new_address {
         lines.push(RESTART.to_owned());
     } else {
@@ -58,6 +56,15 @@ pub(super) fn updated(plan: &Plan, cluster_file: &Path) -> Result<String, Failur
         );
     }
     Ok(lines.join("\n"))
+}
+
+fn rollout() -> String {
+    format!(
+        "The cluster file now has peers = \"preferred\", so that the nodes can change to TLS one at a time. Begin with the last \
+         node of the file: stop it, copy its files, and start it. Then give the clients their files, and go on with the other nodes. \
+         Finally, `{}` asks you to delete that line, and to restart each node again.",
+        printed("status")
+    )
 }
 
 fn state(certified: &Certified) -> String {

@@ -12,6 +12,7 @@ use std::io::Write as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use ::causes::Command;
 use clap::Args;
 use config::identity;
 use gridseal_client::Client;
@@ -23,7 +24,7 @@ use study::{Certification, Study};
 use terminal::progress::Progress;
 use terminal::{outln, thousands};
 
-use super::super::printed_commands::{as_called, quoted};
+use super::super::printed_commands::quoted;
 use super::super::support::client;
 use super::super::verify::results::CERTIFICATES;
 use super::super::{Failure, refusals, rules, totals};
@@ -212,10 +213,8 @@ fn check(cluster: &str, out: &Path, compared: &Compared) -> String {
         .map(|data| identity::genesis_path(data))
         .find(is_its);
     let genesis = genesis.unwrap_or_else(|| "GENESIS.json".into());
-    let path = |path: &Path| quoted(&path.display().to_string());
-    as_called(&format!(
-        "gridseal verify {} --genesis {}",
-        path(out),
-        path(&genesis)
-    ))
+    Command::new("verify")
+        .operand(out.display())
+        .option("genesis", genesis.display())
+        .printed()
 }

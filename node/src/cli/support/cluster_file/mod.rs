@@ -6,12 +6,13 @@ mod own_node;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use ::causes::{Command, printed};
 use config::{Cluster, Tls, identity};
 use gridseal_client::trust_ca_file;
 use terminal::errln;
 
 use super::running_up::{Announcement, RunningUp};
-use crate::cli::printed_commands::{as_called, quoted};
+use crate::cli::printed_commands::quoted;
 use crate::cli::{ClusterPaths, Failure};
 
 /// The cluster file in the current directory.
@@ -98,7 +99,7 @@ pub(in crate::cli) fn warn_of_other_data(data: &Path) {
         errln!(
             "warning: this command works on the directory {DATA}, but the `{}` that runs here uses {other}. For that cluster, add \
              --data {other}.",
-            as_called("gridseal up")
+            printed("up")
         );
     }
 }
@@ -109,12 +110,12 @@ pub(in crate::cli) fn other_data(data: &Path) -> Option<PathBuf> {
     (other.canonicalize().ok() != data.canonicalize().ok()).then_some(other)
 }
 
-/// The options with which a suggested command works on the same cluster, each after a space.
-pub(in crate::cli) fn options(place: &ClusterPaths) -> String {
-    let option = |name: &str, path: &Path| format!(" --{name} {}", quoted(&path.display().to_string()));
-    let cluster = place.cluster.as_deref().map(|file| option("cluster", file));
-    let data = (place.data != Path::new(DATA)).then(|| option("data", &place.data));
-    cluster.into_iter().chain(data).collect()
+/// The command with the options that lead it to this place.
+pub(in crate::cli) fn at_place(command: Command, place: &ClusterPaths) -> Command {
+    let data = (place.data != Path::new(DATA)).then(|| place.data.display());
+    command
+        .optional("cluster", place.cluster.as_deref().map(Path::display))
+        .optional("data", data)
 }
 
 /// Where `up --nodes` keeps its cluster file.

@@ -1,6 +1,6 @@
 //! Refuses a cluster file that would open the ledger to strangers.
 
-use ::causes::{Remedy, Report};
+use ::causes::{Remedy, Report, printed};
 use config::{Cluster, Exposure, split_scheme};
 use ledger::Genesis;
 
@@ -57,9 +57,10 @@ pub(in crate::cli) fn check_reads(cluster: &Cluster, genesis: &Genesis) -> Resul
     if genesis.is_joint() && cluster.accept.contains(Exposure::PUBLIC_READS) {
         return Err(Failure::Usage(format!(
             "{}: a jointly founded cluster can't accept \"{}\", because one party would publish everybody's data. Delete it from \
-             `accept`, and give each reader a role with `gridseal role grant`",
+             `accept`, and give each reader a role with `{role_grant}`",
             cluster.source,
-            Exposure::PUBLIC_READS
+            Exposure::PUBLIC_READS,
+            role_grant = printed("role grant")
         )));
     }
     Ok(())

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use causes::{Command, printed};
 use config::{Cluster, identity};
 use ledger::log::generation::Member;
 use ledger::{Ledger, NodeId, PublicKey};
@@ -109,7 +110,8 @@ pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result
             (None, None) if command.id == Some(node) => (None, KeyOrigin::New),
             (None, None) => {
                 return Err(Failure::Usage(format!(
-                    "node {node} has no key yet: run `gridseal keys new --id {node}` on its machine, and pass the result as --key {node}=KEY"
+                    "node {node} has no key yet: run `{}` on its machine, and pass the result as --key {node}=KEY",
+                    Command::new("keys new").option("id", node).printed()
                 )));
             }
         };
@@ -121,7 +123,8 @@ pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result
         };
         if key.is_some_and(|key| ledger.revoked_keys().contains(&key) || is_anothers(key)) {
             return Err(Failure::Usage(format!(
-                "the key of node {node} was revoked or is another node's; make a new one with `gridseal keys renew --id {node}`"
+                "the key of node {node} was revoked or is another node's; make a new one with `{}`",
+                Command::new("keys renew").option("id", node).printed()
             )));
         }
         let peer = listed.peer.clone();
@@ -183,15 +186,18 @@ pub fn check_electable(
     };
     let source = match command.from {
         Some(_) => "Take the directory of --from",
-        None => {
-            "Run `gridseal backup DIR --allow-stale` on the node that is furthest ahead, by the term and then the index of its last \
-             entry in `gridseal status`. Copy DIR"
-        }
+        None => &format!(
+            "Run `{}` on the node that is furthest ahead, by the term and then the index of its last \
+             entry in `{}`. Copy DIR",
+            printed("backup DIR --allow-stale"),
+            printed("status")
+        ),
     };
     Err(Failure::Refused(format!(
         "node {first} only dials out, so it would reach no majority of the {} new voters, and the cluster would never elect a leader. \
-         Nothing was changed. {here}{source} to {}, and run `gridseal recover --from DIR` there",
+         Nothing was changed. {here}{source} to {}, and run `{recover}` there",
         voters.len(),
-        unelectable.other_host()
+        unelectable.other_host(),
+        recover = printed("recover --from DIR")
     )))
 }

@@ -4,6 +4,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use causes::printed;
 use config::identity;
 use ledger::log::generation::{Lineage, Recovery};
 use ledger::{Genesis, NodeId, PublicKey};
@@ -139,7 +140,8 @@ pub async fn has_been_run(
 pub fn used_request(path: &Path) -> Failure {
     Failure::Refused(format!(
         "{}: this request has been carried out already, and a request works only once; nothing was changed. To recover again, run \
-         `gridseal recover` without --signed, and have the admins sign the new request",
-        path.display()
+         `{recover}` without --signed, and have the admins sign the new request",
+        path.display(),
+        recover = printed("recover")
     ))
 }

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use causes::Accepted;
+use causes::{Accepted, printed};
 use config::identity::{self, key_x};
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::log::generation::{Cosignatures, Lineage, Recovery};
@@ -64,7 +64,8 @@ impl Request {
         let request = serde_json::from_slice::<Request>(&text)
             .ok()
             .filter(|request| request.format == FORMAT);
-        let request = request.ok_or_else(|| at(path)("not a request that `gridseal recover` wrote"))?;
+        let request =
+            request.ok_or_else(|| at(path)(format!("not a request that `{}` wrote", printed("recover"))))?;
         if request.recovery.cluster != genesis.cluster() {
             return Err(at(path)("it belongs to another cluster than genesis.json"));
         }

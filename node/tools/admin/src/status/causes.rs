@@ -154,8 +154,9 @@ impl Causes {
             return problems;
         };
         let injected = |node: NodeId, what: String| {
-            let remedy = message!("to end them, run `{mend}`"; mend = Command::new("break mend").operand(node));
-Problem::new(node, Failure::Unavailable, &what, remedy)
+            let remedy =
+                message!("to end them, run `{mend}`"; mend = Command::new("break mend").operand(node));
+            Problem::new(node, Failure::Unavailable, &what, remedy)
         };
         for (node, own) in faults
             .nodes

@@ -26,8 +26,16 @@ pub struct Problem {
 }
 
 impl Problem {
-    pub(super) fn new(node: u64, failure: fn(String) -> Failure, what: &str, remedy: impl Into<Message>) -> Problem {
-let Message { text: remedy, mentions } = remedy.into();
+    pub(super) fn new(
+        node: u64,
+        failure: fn(String) -> Failure,
+        what: &str,
+        remedy: impl Into<Message>,
+    ) -> Problem {
+        let Message {
+            text: remedy,
+            mentions,
+        } = remedy.into();
 
         // The text may quote other nodes, which must not be able to send escape sequences to the terminal.
         let printable = |text: String| text.replace(char::is_control, " ");
@@ -158,8 +166,11 @@ fn key(status: &Status, reference: &Status) -> Option<Problem> {
     let node = status.node;
     let held = key.x.as_str();
     let Some(registered) = reference.member(node) else {
-        let add = Command::new("member add").option("id", node).option("peer", "HOST:PORT").option("key", held);
-let remedy = message!("run `{add}`"; add = add);
+        let add = Command::new("member add")
+            .option("id", node)
+            .option("peer", "HOST:PORT")
+            .option("key", held);
+        let remedy = message!("run `{add}`"; add = add);
         return Some(Problem::new(node, Failure::Refused, "is not a member", remedy));
     };
     let remedy = match key.revoked {

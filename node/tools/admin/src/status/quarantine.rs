@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use ::causes::{Command, message};
 use ledger::NodeId;
 use protocol::response::node::status::Status;
 
@@ -58,26 +59,31 @@ pub fn blockers(statuses: &[&Status], dial_outs: &BTreeSet<NodeId>) -> Vec<Block
 impl Blocker {
     pub(super) fn problem(&self) -> Problem {
         let node = self.node;
-        let recovery = "stop all nodes, and run `gridseal recover` on the node with the newest data";
+        let recovery = message!(
+            "stop all nodes, and run `{recover}` on the node with the newest data";
+            recover = Command::new("recover")
+        );
         let (cause, remedy) = match self.reason {
             Reason::Copy => {
-                let remedy = format!(
+                let remedy = message!(
                     "if the copy was taken after the old node had stopped for good, delete the directory node-{node}/disk/copy in its data \
-                     directory. Otherwise it may lack confirmed writes, so {recovery}"
+                     directory. Otherwise it may lack confirmed writes, so {recovery}";
+                    recovery = recovery
                 );
                 ("was started from a copy of its data", remedy)
             }
             Reason::Empty => {
-                let remedy = format!(
-                    "{recovery}. Only if the cluster has never had a leader, start this node with --accept new-cluster"
+                let remedy = message!(
+                    "{recovery}. Only if the cluster has never had a leader, start this node with --accept new-cluster";
+                    recovery = recovery
                 );
                 ("has no data and no permit to found the cluster", remedy)
             }
-            Reason::Loss => ("has lost data", recovery.to_owned()),
+            Reason::Loss => ("has lost data", recovery),
         };
 
         let what = format!("{cause}, and waits for an election that the other nodes can't hold without it");
-        Problem::new(node, Failure::Unavailable, &what, &remedy)
+        Problem::new(node, Failure::Unavailable, &what, remedy)
     }
 }
 

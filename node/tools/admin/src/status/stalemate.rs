@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use ::causes::{Command, message};
 use ledger::NodeId;
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::{LastEntry, Status};
@@ -110,26 +111,30 @@ impl Stalemate {
         );
 
         // The server's own data may lack a committed entry, so the recovery must start from the home's.
-        let recovery = format!(
-            "stop all nodes, run `gridseal backup DIR --allow-stale` on the host of node {home}, copy DIR to the host of node \
-             {server}, and run `gridseal recover --from DIR` there"
+        let recovery = message!(
+            "stop all nodes, run `{backup}` on the host of node {home}, copy DIR to the host of node \
+             {server}, and run `{recover}` there";
+            backup = Command::new("backup DIR --allow-stale"),
+            recover = Command::new("recover --from DIR")
         );
 
         // A missing node may bring a leader, which needs no recovery. It may also have a newer log.
         let remedy = if !self.missing_servers.is_empty() {
-            format!(
+            message!(
                 "start {}. Only if that is impossible, {recovery}",
-                named(&self.missing_servers)
+                named(&self.missing_servers);
+                recovery = recovery
             )
         } else if !self.missing_homes.is_empty() {
-            format!(
+            message!(
                 "first make sure that every node runs, because there is no status of {}. If that brings no leader, {recovery}",
-                named(&self.missing_homes)
+                named(&self.missing_homes);
+                recovery = recovery
             )
         } else {
             recovery
         };
-        Problem::new(server, Failure::Unavailable, &what, &remedy)
+        Problem::new(server, Failure::Unavailable, &what, remedy)
     }
 }
 

@@ -305,7 +305,9 @@ impl ApiError {
         match self {
             ApiError::Unbreakable(message)
             | ApiError::CannotBill(message)
-            | ApiError::Admin(AdminError::Impossible(message) | AdminError::Unknown(message)) => message.mentions.clone(),
+            | ApiError::Admin(AdminError::Impossible(message) | AdminError::Unknown(message)) => {
+                message.mentions.clone()
+            }
             ApiError::Refused { refusal, .. } => refusal.mentions(),
             ApiError::RefusedRow { refused, .. } => refused.mentions(),
             ApiError::NotAdopted => vec![adopt_rules(6), adopt_rules(2)],
@@ -487,12 +489,22 @@ mod tests {
             Refusal::UnknownKey {}.into(),
             Refusal::OverBudget { used, needed, budget }.into(),
             Refusal::AwaitingSeals { used, needed, budget }.into(),
-            Refusal::ReadingUnfinished { meter: meter(), epoch }.into(),
-            Refusal::InBatch { item: 3, refusal: Refusal::UnknownKey {}.into() }.into(),
+            Refusal::ReadingUnfinished {
+                meter: meter(),
+                epoch,
+            }
+            .into(),
+            Refusal::InBatch {
+                item: 3,
+                refusal: Refusal::UnknownKey {}.into(),
+            }
+            .into(),
         ];
 
         for error in errors {
-            let ErrorDetail { message, mentions, .. } = error.detail();
+            let ErrorDetail {
+                message, mentions, ..
+            } = error.detail();
             assert!(!mentions.is_empty(), "{message}");
             assert_eq!(mentions.len(), message.matches("gridseal ").count(), "{message}");
             for command in mentions {

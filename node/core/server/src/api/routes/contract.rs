@@ -194,12 +194,13 @@ impl Submitted {
         let response = match (self, &receipt.outcome) {
             (Submitted::New { ids, note }, &Outcome::Batch { index, count }) => {
                 let overlap = notes::overlap(&request.ledger(), reader, &ids);
-let (note, mentions) = Message::split(notes::join([overlap, note]));
-ApiResponse::json(AcceptedContracts {
+                let (note, mentions) = Message::split(notes::join([overlap, note]));
+                ApiResponse::json(AcceptedContracts {
                     index,
                     accepted: count,
                     contract_ids: ids.iter().map(ToString::to_string).collect(),
-                    note, mentions,
+                    note,
+                    mentions,
                 })
             }
             (
@@ -208,12 +209,13 @@ ApiResponse::json(AcceptedContracts {
             ) => {
                 let ledger = request.ledger();
                 let overlap = notes::overlap(&ledger, reader, &ids);
-let note = notes::join([notes::regardless_of_need(&contract.terms), overlap, note]);
-let (note, mentions) = Message::split(note);
+                let note = notes::join([notes::regardless_of_need(&contract.terms), overlap, note]);
+                let (note, mentions) = Message::split(note);
                 ApiResponse::json(WrittenContract {
                     fields: wire::contract_fields(contract, None),
                     index: *index,
-                    note, mentions,
+                    note,
+                    mentions,
                     offer: wire::offer(&ledger, &contract.terms),
                 })
             }
@@ -229,11 +231,13 @@ let (note, mentions) = Message::split(note);
                 let from = valid_from.get();
                 let note =
                     notes::Undated { ledger, reader, from }.status(&contract.terms.id, change, old_end);
-let (note, mentions) = Message::split(note);
+                let (note, mentions) = Message::split(note);
                 ApiResponse::json(WrittenContract {
                     fields: wire::contract_fields(contract, Some(*valid_from)),
                     index: *index,
-                    note, mentions, offer: None,
+                    note,
+                    mentions,
+                    offer: None,
                 })
             }
             (Submitted::Replacement(version), _) => return version.response(request, reader, receipt).await,

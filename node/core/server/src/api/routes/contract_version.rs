@@ -74,11 +74,12 @@ impl NewVersion {
                 note,
             ) => {
                 let old_rules = rules_1_note(request, *valid_from).await;
-let (note, mentions) = Message::split(notes::join([note, old_rules.map(Message::from)]));
+                let (note, mentions) = Message::split(notes::join([note, old_rules.map(Message::from)]));
                 ApiResponse::json(WrittenContract {
                     fields: wire::contract_fields(contract, Some(*valid_from)),
                     index: *index,
-                    note, mentions,
+                    note,
+                    mentions,
                     offer: None,
                 })
             }
@@ -96,7 +97,10 @@ let (note, mentions) = Message::split(notes::join([note, old_rules.map(Message::
                     missing: missing.into(),
                     valid_from: None,
                 };
-                ApiResponse::json(PendingVersion { pending, note: note.text })
+                ApiResponse::json(PendingVersion {
+                    pending,
+                    note: note.text,
+                })
             }
             _ => return outcome::response(request, receipt).await,
         };
@@ -111,7 +115,7 @@ let (note, mentions) = Message::split(notes::join([note, old_rules.map(Message::
         }
 
         let notes = [self.date_note(ledger, terms), self.limit_note(terms)];
-notes::join(notes.map(|note| note.map(Message::from)))
+        notes::join(notes.map(|note| note.map(Message::from)))
     }
 
     /// Warns of a `valid_from` that was read as an epoch, but was probably meant as a year or a date.

@@ -8,7 +8,6 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use causes::{Command, message};
 use axum::Json;
 use axum::extract::State;
 use axum::extract::rejection::JsonRejection;
@@ -16,6 +15,7 @@ use axum::http::header::HOST;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, Version};
 use axum::response::Response;
+use causes::{Command, message};
 use serde::Deserialize;
 use serde_json::json;
 

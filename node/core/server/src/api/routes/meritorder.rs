@@ -159,7 +159,7 @@ impl Submitted {
                 terms_note,
                 split.contains(&ppa.age()).then(|| split_note(id).into()),
             ]);
-(item.note, item.mentions) = Message::split(note);
+            (item.note, item.mentions) = Message::split(note);
             item.fields.valid_from = valid_from.map(Epoch::get).or(item.fields.valid_from);
             item
         });

@@ -140,7 +140,8 @@ impl Undated<'_> {
             ),
             None => {
                 let ended = self.reaches_ended_epochs(&[ppa]).then(|| {
-                    let first = |undo| message!("{undo} and "; undo = command(undo, id, &time(self.ledger, from)));
+                    let first =
+                        |undo| message!("{undo} and "; undo = command(undo, id, &time(self.ledger, from)));
                     let undo = match change {
                         Change::Cancel => Message::default(),
                         Change::Suspend => first(Change::Activate),

@@ -112,7 +112,9 @@ pub(crate) async fn settlement_response(
             ApiResponse::json(WrittenContract {
                 fields,
                 index,
-                note, mentions: Vec::new(), offer,
+                note,
+                mentions: Vec::new(),
+                offer,
             })
         }
         Outcome::MeritOrder { contracts, .. } | Outcome::MeritOrderFrom { contracts, .. } => {

@@ -42,7 +42,8 @@ pub(crate) fn disclosed(ledger: &Ledger, contract: &contract::Contract) -> Contr
         fields: contract_fields(contract, None),
         age: ppa.map(Ppa::age),
         version_id: None,
-        note: None, mentions: Vec::new(),
+        note: None,
+        mentions: Vec::new(),
         offer: ppa.and_then(|ppa| offer(ledger, ppa.terms())),
     };
     if let Some(offer) = &mut shown.offer {
@@ -110,7 +111,8 @@ pub(crate) fn listed(ppa: Ppa<'_>, epoch: Epoch) -> Contract {
         fields: contract_fields(&ppa.as_of(epoch), None),
         age: Some(ppa.age()),
         version_id: (*version != ppa.terms().id).then(|| version.to_string()),
-        note: None, mentions: Vec::new(),
+        note: None,
+        mentions: Vec::new(),
         offer: None,
     }
 }

@@ -1,7 +1,7 @@
 //! Assembles a node's [`Status`] from the state of Raft, of its ledger and of its host.
 
-use causes::Message;
 use bytes::Bytes;
+use causes::Message;
 use ledger::crypto::jws::base64url;
 use ledger::state::rules_version::NEWEST;
 use ledger::{Digest, NodeId, PublicKey};
@@ -69,7 +69,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
             id: Hex(lineage.id()),
         },
         notices: notices.into_iter().map(|notice| notice.text).collect(),
-mentions,
+        mentions,
         node: status.node,
         leader: status.current_leader(),
         majority: status.silent_for.is_none(),
