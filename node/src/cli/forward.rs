@@ -12,7 +12,7 @@ use tracing_subscriber::EnvFilter;
 
 use super::support::client::Connection;
 use super::support::plain_text;
-use super::{Failure, causes, refusals};
+use super::{Failure, causes, printed_commands, refusals};
 
 /// Records the readings of a site's meters from MQTT, and books their totals whenever the cluster can be
 /// reached.
@@ -99,7 +99,7 @@ impl Forward {
 
         refusals::needs(Role::Metering, None);
         let client = self.connection.client(Duration::from_secs(self.timeout))?;
-        Ok(forward::run(&config, &client, stop).await?)
+        Ok(printed_commands::plainly(forward::run(&config, &client, stop)).await?)
     }
 }
 
@@ -107,6 +107,7 @@ impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         match error {
             Error::Cluster(error) => error.into(),
+            Error::Reversed(message) => Failure::Usage(message.printed()),
             Error::Unsaved(_) => Failure::Broken(error.to_string()),
             _ => Failure::Usage(error.to_string()),
         }

@@ -3,12 +3,17 @@
 use std::io;
 use std::path::PathBuf;
 
+use causes::Message;
+
 /// An error that ends the forwarder. Everything else is reported, and it continues.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// The configuration is invalid, or doesn't fit the folder.
     #[error("{0}")]
     Config(String),
+    /// The file gives a register the opposite of its recorded direction.
+    #[error("{0}")]
+    Reversed(Message),
     /// The named file, address or stream can't be used.
     #[error("{0}: {1}")]
     Io(String, #[source] io::Error),

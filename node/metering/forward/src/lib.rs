@@ -23,7 +23,7 @@ mod tls;
 use std::sync::Arc;
 use std::time::Duration;
 
-use causes::printed;
+use causes::{Command, message};
 use gridseal_client::Client;
 use ledger::crypto::digest::digest;
 use parking_lot::Mutex;
@@ -136,15 +136,13 @@ fn check_directions(config: &Config, site: &Site) -> Result<(), Error> {
         return Ok(());
     };
     let old = site.definition(register);
-    Err(Error::Config(format!(
+    Err(Error::Reversed(message!(
         "{} was recorded with `direction = \"{}\"` until {}, and the file now has the opposite. Change it back or, if it was wrong, \
-         use a new `data` folder and correct the booked totals with \
-         `{call_balancing}`",
+         use a new `data` folder and correct the booked totals with `{correct}`",
         input::name(old),
         if old.is_fed_in { "fed-in" } else { "drawn" },
-        clock::show(site.newest_ms(register).unwrap_or(0)),
-        call_balancing =
-            printed("call balancing.setSettlement meterId=METER epoch=EPOCH label=LABEL drawn=WH")
+        clock::show(site.newest_ms(register).unwrap_or(0));
+        correct = Command::new("call balancing.setSettlement meterId=METER epoch=EPOCH label=LABEL drawn=WH")
     )))
 }
 

@@ -140,7 +140,7 @@ impl Break {
             Target::Node(node) => node.to_string(),
             Target::Leader => "leader".to_owned(),
         });
-        let fault = Command::new("break").operand(self.what.map_or("FAULT".to_owned(), Word::name));
+        let fault = Command::new("break").operand(self.what.map_or("FAULT", Word::name));
         let meant = nodes.fold(fault, Command::operand).optional("ms", self.ms);
         Err(Failure::Usage(format!(
             "--node takes an address to contact. Name the node after the fault, as in `{}`",

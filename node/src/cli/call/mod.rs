@@ -249,9 +249,10 @@ fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
             Some("If a meter was installed or has moved, its metering party's approval is enough.".to_owned())
         }
         "access.replaceKey" | "access.setAdmins" if answer.is_ok() => Some(BACKUP_WARNING.to_owned()),
-        "access.replaceKey" | "access.revoke" if matches!(answer.code(), "unknown_key" | "unknown_grant") => Some(
-            format!("If the other admins have already made this change, your signature isn't needed. Check who has the rights now with: {}", printed("role list")),
-        ),
+        "access.replaceKey" | "access.revoke" if matches!(answer.code(), "unknown_key" | "unknown_grant") => Some(format!(
+            "If the other admins have already made this change, your signature isn't needed. Check who has the rights now with: {}",
+            printed("role list")
+        )),
         "access.revoke" if is_dated() => Some(
             "The role is revoked already. Only the removal of its assets from the group waits.".to_owned(),
         ),
@@ -284,8 +285,7 @@ fn ignored(last: &CounterReading) -> String {
         Some(Ignored::NotNewer) => (
             "is not newer than",
             &format!(
-                ". To correct the time before that, import the stored readings: \
-                 `{}`",
+                ". To correct the time before that, import the stored readings: `{}`",
                 printed("import FILE --counter --replace-label virtual_1 --replace-label virtual_2")
             ),
         ),

@@ -9,6 +9,7 @@ mod help;
 mod program;
 
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use ::causes::Command;
 use clap::CommandFactory as _;
@@ -22,9 +23,23 @@ const NAME: &str = "gridseal";
 
 static CLI: LazyLock<clap::Command> = LazyLock::new(Cli::command);
 
+static IS_PLAIN: AtomicBool = AtomicBool::new(false);
+
 /// This program's [`::causes::Caller`].
 pub(super) fn as_called(command: &Command) -> String {
+    if IS_PLAIN.load(Ordering::Relaxed) {
+        return command.to_string();
+    }
     connection::remembered().complete(command).line(&program::PATH)
+}
+
+/// Runs a service, and completes no command meanwhile. Its messages go to a log, whose readers have another key
+/// and connection than the service.
+pub(super) async fn plainly<T>(service: impl Future<Output = T>) -> T {
+    IS_PLAIN.store(true, Ordering::Relaxed);
+    let outcome = service.await;
+    IS_PLAIN.store(false, Ordering::Relaxed);
+    outcome
 }
 
 #[cfg(test)]

@@ -453,8 +453,11 @@ fn notes(statuses: &[&NodeStatus], causes: &Causes) -> Vec<String> {
     }
     notes.extend(links::notes(statuses, causes));
     if statuses.iter().any(|status| status.unendorsed > 0) {
-        notes.push(format!("a change of voters or admins lacks its endorsement, so bills may not verify against the genesis; if this lasts, \
-             the admins run `{}`", printed("member endorse")));
+        notes.push(format!(
+            "a change of voters or admins lacks its endorsement, so bills may not verify against the genesis; if this lasts, \
+             the admins run `{}`",
+            printed("member endorse")
+        ));
     }
     notes
 }

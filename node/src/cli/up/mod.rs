@@ -472,8 +472,8 @@ fn free_ports(cluster: &Cluster) -> Result<(), Failure> {
                 let id = node.id;
                 let mend = if cluster.is_shipped() {
                     format!(
-                        "Otherwise write a cluster file, `{}`, and change node {id}'s {field} there",
-                        printed("up --print-cluster > cluster.toml")
+                        "Otherwise write a cluster file, `{} > cluster.toml`, and change node {id}'s {field} there",
+                        printed("up --print-cluster")
                     )
                 } else {
                     format!("Otherwise change node {id}'s {field} in {}", cluster.source)

@@ -40,9 +40,9 @@ pub enum State {
 impl State {
     fn path(self) -> String {
         match self {
-            State::Quarantined => message!("{DIR}/quarantined"),
+            State::Quarantined => format!("{DIR}/quarantined"),
             State::Restoring => format!("{DIR}/restoring"),
-            State::Joined => message!("{DIR}/joined"),
+            State::Joined => format!("{DIR}/joined"),
         }
     }
 
@@ -61,12 +61,12 @@ impl State {
     fn notice(self, node: u64, advice: &Message) -> Message {
         let mark = format!("node-{node}/disk/{DIR} in its data directory");
         match self {
-            State::Quarantined => format!(
+            State::Quarantined => message!(
                 "node {node} was started from a copy of its data, and doesn't vote until the other nodes have a leader without it. \
                  To end the wait, delete {mark}, but only if the copy was taken after the old node had stopped for good{advice}";
                 advice = advice
             ),
-            State::Restoring | State::Joined => format!(
+            State::Restoring | State::Joined => message!(
                 "node {node} was started from a copy of its data. If a majority was restored that way, what was sealed after the copy \
                  can be certified again with other figures: stop all nodes and run `{recover}`, which starts a new generation. \
                  If nothing was lost, delete {mark} to dismiss this notice";

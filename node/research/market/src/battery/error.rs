@@ -72,6 +72,17 @@ impl fmt::Display for Error {
         if let Some(step) = self.step() {
             write!(f, "step {step}: ")?;
         }
+        self.write_reason(f)
+    }
+}
+
+impl Error {
+    /// What is wrong, without the step.
+    pub fn reason(&self) -> impl fmt::Display {
+        fmt::from_fn(|f| self.write_reason(f))
+    }
+
+    fn write_reason(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Range {
                 what,
@@ -95,7 +106,7 @@ impl fmt::Display for Error {
                 "the car needs {needed} Wh to depart, but can have at most {reachable} Wh; \
                  raise its power, capacity or initial charge, or lower the need"
             ),
-            Self::Schedule { violation, .. } => violation.fmt(f),
+            Self::Schedule { violation, .. } => write!(f, "{violation}"),
         }
     }
 }

@@ -98,8 +98,10 @@ impl<'a> Directions<'a> {
         }
         Err(Failure::Usage(format!(
             "{}; nothing was booked. If the file is misread, move it to an entry of its own in `files`, with a layout from \
-             `{import_fed-in}` (or --flow drawn). If it is right, declare the meter as {{ id = \"…\", direction = \"drawn\" }} \
+             `{save}` (or --flow drawn). If it is right, declare the meter as {{ id = \"…\", direction = \"drawn\" }} \
              (or \"fed-in\", \"both\", \"net\")",
-            findings.join("; "), import_fed-in = printed("import --save-layout LAYOUT --flow fed-in FILE"))))
+            findings.join("; "),
+            save = printed("import --save-layout LAYOUT --flow fed-in FILE")
+        )))
     }
 }

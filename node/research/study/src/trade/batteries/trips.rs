@@ -71,13 +71,9 @@ pub(super) fn battery(
 
 /// Describes an error with the local time in place of its step.
 pub(super) fn describe(error: &Error, first: u64, clock: &Clock) -> String {
-    let text = error.to_string();
     match error.step() {
-        Some(step) => {
-            let reason = text.strip_prefix(&format!("step {step}: ")).unwrap_or(&text);
-            format!("at {}, {reason}", clock.moment(first + step as u64))
-        }
-        None => text,
+        Some(step) => format!("at {}, {}", clock.moment(first + step as u64), error.reason()),
+        None => error.to_string(),
     }
 }
 
