@@ -292,7 +292,7 @@ impl New {
         let earlier = Vec::from_iter(earlier.iter().map(|file| file.display().to_string()));
         let register = ::causes::Command::new("member key")
             .option("id", self.id)
-            .option("key", key_x(&identity::public(&key)));
+            .separate_option("key", key_x(&identity::public(&key)));
         let steps = format!(
             "Register it with `{}`, and restart the node. Once `{status}` shows no problem, \
              delete the earlier keys: {}",

@@ -80,7 +80,13 @@ impl Command {
         if value.starts_with('-') {
             return self.flag(&format!("{name}={value}"));
         }
-        self.flag(name).before_operands(value)
+        self.separate_option(name, value)
+    }
+
+    /// Adds `--name value` for an option that takes a value with a leading hyphen, as a node's public key has.
+    #[must_use]
+    pub fn separate_option(self, name: &str, value: impl Display) -> Command {
+        self.flag(name).before_operands(value.to_string())
     }
 
     /// Adds `--name`.

@@ -169,7 +169,7 @@ fn key(status: &Status, reference: &Status) -> Option<Problem> {
         let add = Command::new("member add")
             .option("id", node)
             .option("peer", "HOST:PORT")
-            .option("key", held);
+            .separate_option("key", held);
         let remedy = message!("run `{add}`"; add = add);
         return Some(Problem::new(node, Failure::Refused, "is not a member", remedy));
     };
@@ -183,7 +183,7 @@ fn key(status: &Status, reference: &Status) -> Option<Problem> {
         ),
         false => message!(
             "register it with `{register}`, or restart the node with the registered key in its node.key";
-            register = Command::new("member key").option("id", node).option("key", held)
+            register = Command::new("member key").option("id", node).separate_option("key", held)
         ),
     };
     let what = "signs with a key that isn't the registered one, so its signatures don't count";
