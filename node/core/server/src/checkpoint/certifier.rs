@@ -186,7 +186,7 @@ impl Task<'_> {
             if let Some((job, state)) = next {
                 let index = job.position.index();
                 if let Err(error) = self.certify(job, state).await {
-                    self.report(Some(format!("hashing the state failed: {error}")));
+                    self.report(Some(format!("hashing the state failed: {error}").into()));
                     sleep(MAX_PAUSE).await;
                 }
                 checkpoints.finish(index);
@@ -414,9 +414,9 @@ impl Task<'_> {
             }
 
             let details = awaited.map_or_else(String::new, |awaited| format!("; {awaited}"));
-            self.report(Some(format!(
-                "the checkpoint waits for its blocks to be certified{details}"
-            )));
+            self.report(Some(
+                format!("the checkpoint waits for its blocks to be certified{details}").into(),
+            ));
             sleep(pause(began)).await;
         }
     }

@@ -91,7 +91,14 @@ async fn the_certified_only_file_makes_a_node_under_old_rules_refuse_an_uncertif
         };
         let lagging = three.start_at(home, 3, None).await;
         let notice = "refused a snapshot from node 1: it has no certificate";
-        reached(notice, || lagging.gateway().notices().concat().contains(notice)).await;
+        let has_notice = || {
+            lagging
+                .gateway()
+                .notices()
+                .iter()
+                .any(|shown| shown.contains(notice))
+        };
+        reached(notice, has_notice).await;
         assert_eq!(rules(&lagging), 1);
 
         let honest = three.start(2, None).await;
