@@ -24,7 +24,6 @@ use serde_json::json;
 use terminal::{errln, outln};
 
 use self::repair::Repairer;
-use super::printed_commands::quoted;
 use super::support::dial_out::Unelectable;
 use super::support::disk_source::Manifest;
 use super::support::local_nodes::{self, at};

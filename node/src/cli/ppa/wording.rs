@@ -6,7 +6,6 @@ use ledger::ContractId;
 use protocol::input::ids::normalized;
 use protocol::response::books::ppa::Ppa;
 
-use crate::cli::printed_commands::quoted;
 pub(super) use crate::cli::text::say;
 
 /// The maximum number of PPAs that a sentence names.

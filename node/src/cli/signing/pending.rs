@@ -12,7 +12,6 @@ use serde_json::json;
 use super::context::Calendar;
 use super::shown::{self, Proposal};
 use super::{Connection, explain, say};
-use crate::cli::printed_commands::quoted;
 use crate::cli::support::client;
 use crate::cli::{Failure, text};
 use server::api::{quoted_id, summary, summary_epochs};

@@ -5,7 +5,6 @@ mod certify;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::Command;
 use clap::Args;
 use proofs::table;
 use study::indicators::sum;
@@ -14,7 +13,6 @@ use terminal::outln;
 use terminal::progress::Progress;
 use tokio::time::Instant;
 
-use super::printed_commands::quoted;
 use super::support::plain_text;
 use super::{Failure, causes, text};
 
@@ -207,7 +205,7 @@ fn example(folder: &Path) -> Result<(), Failure> {
         std::fs::write(path, text).map_err(|error| failed(path, &error))?;
     }
     let file = paths[0].display().to_string();
-    let next = Command::new("study").operand(&file).printed();
+    let next = ::causes::Command::new("study").operand(&file).printed();
     outln!("{file} describes {what}. Change it as you like, then: {next}");
     Ok(())
 }

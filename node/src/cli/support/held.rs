@@ -5,8 +5,6 @@ use proofs::epoch_text;
 use protocol::id_text::quoted_id;
 use protocol::response::books::seal::Held;
 
-use crate::cli::printed_commands::quoted;
-
 /// The maximum number of assets that a message names.
 const NAMED: usize = 5;
 

@@ -31,7 +31,7 @@ use super::fault_controller::FaultController;
 use super::founding_zone::FoundingZone;
 use super::node::founding::Founding;
 use super::node::log_filter;
-use super::printed_commands::{self, quoted};
+use super::printed_commands;
 use super::support::cluster_file::openness;
 use super::support::poll::Poll;
 use super::support::wait_notice::WaitNotice;

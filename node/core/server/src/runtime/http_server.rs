@@ -274,7 +274,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_stalled_tls_handshake_is_closed() {
         let certificates = Arc::new(rustls::server::ResolvesServerCertUsingSni::new());
-        let config = rustls::ServerConfig::builder_with_provider(crate::base::https::provider())
+        let config = rustls::ServerConfig::builder_with_provider(gridseal_client::https::provider())
             .with_safe_default_protocol_versions()
             .expect("TLS 1.3")
             .with_no_client_auth();

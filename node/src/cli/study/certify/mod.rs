@@ -24,7 +24,6 @@ use study::{Certification, Study};
 use terminal::progress::Progress;
 use terminal::{outln, thousands};
 
-use super::super::printed_commands::quoted;
 use super::super::support::client;
 use super::super::verify::results::CERTIFICATES;
 use super::super::{Failure, refusals, rules, totals};
