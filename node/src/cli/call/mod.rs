@@ -279,16 +279,14 @@ fn ignored(last: &CounterReading) -> String {
     let time = jiff::Timestamp::from_millisecond(last.time.cast_signed());
     let time = time.map_or_else(|_| last.time.to_string(), |time| time.to_string());
     let exchange = ". If the meter was exchanged, declare that with metering.exchange";
+    let import = format!(
+        ". To correct the time before that, import the stored readings: `{}`",
+        printed("import FILE --counter --replace-label virtual_1 --replace-label virtual_2")
+    );
     let (why, advice) = match last.reason {
         Some(Ignored::Repeated) => ("repeats", ""),
         Some(Ignored::Lower) => ("is lower than", exchange),
-        Some(Ignored::NotNewer) => (
-            "is not newer than",
-            &format!(
-                ". To correct the time before that, import the stored readings: `{}`",
-                printed("import FILE --counter --replace-label virtual_1 --replace-label virtual_2")
-            ),
-        ),
+        Some(Ignored::NotNewer) => ("is not newer than", import.as_str()),
         None => ("is lower or not newer than", exchange),
     };
     format!(

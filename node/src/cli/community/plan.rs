@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 
-use ::causes::Command;
 use clap::Args;
 use community::layout::{Observed, Plan};
 use community::{SeriesSet, Stored as _};
@@ -51,7 +50,7 @@ impl Command {
 
 /// A subcommand for the same file and variant.
 pub(super) fn command(session: &Session, name: &str) -> String {
-    Command::new("community")
+    ::causes::Command::new("community")
         .operand(name)
         .operand(session.file.display())
         .optional("variant", session.operation.variant.as_deref())
@@ -170,7 +169,7 @@ impl Comparison {
         for action in &self.plan.approvals {
             say(&format!(
                 "Must sign after `apply`: {admins} of the admins, with: {}",
-                Command::new("approve")
+                ::causes::Command::new("approve")
                     .operand(action.digest())
                     .option("key", "data/admin.key")
                     .printed()

@@ -282,7 +282,7 @@ fn identify<'a>(
         let key = key_x(&signed.card.node_key);
         let refuse = |why: &str| Failure::Refused(format!("{}: {why}", path.display()));
         let Some(member) = status.members.iter().find(|member| member.key == key) else {
-            return Err(refuse(if *signed == own.1 {
+            let why = if *signed == own.1 {
                 &format!(
                     "your node is not a member. A majority of the admins must first run `{}` with this card. A node that \
                      was removed needs a new card from a new directory",
@@ -291,7 +291,8 @@ fn identify<'a>(
             } else {
                 "its node key is not registered, so the node was removed, has a new key, or never joined. Leave the card out, or get \
                      its party's current one"
-            }));
+            };
+            return Err(refuse(why));
         };
         if let Some(peer) = member.peer.as_ref().filter(|peer| **peer != card.peer) {
             return Err(refuse(&format!(

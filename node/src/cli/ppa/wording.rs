@@ -1,7 +1,7 @@
 //! Ids and figures as users write them.
 
 use ::causes::Command;
-use formatting::{abridged_list, list, short_decimal};
+use formatting::{abridged_list, list, shell_word as quoted, short_decimal};
 use ledger::ContractId;
 use protocol::input::ids::normalized;
 use protocol::response::books::ppa::Ppa;
