@@ -112,7 +112,7 @@ fn every_exit_code_is_listed() {
     };
 
     let mut used = captures(r"(?:ExitCode::from|process::exit)\((\d+)\)", &sources());
-    let failures = include_str!("../../node/src/cli/mod.rs");
+    let failures = include_str!("../../node/support/causes/src/failure.rs");
     used.extend(captures(r"Self::\w+\(_\) => (\d+),", failures));
     for (column, program) in (1..).zip(PROGRAMS) {
         let help = help(program, "");

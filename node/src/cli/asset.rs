@@ -2,18 +2,20 @@
 
 use std::time::Duration;
 
-use ::causes::printed;
+use calls::idempotency::random_key;
+use calls::refusals;
+use causes::{Failure, printed};
 use clap::{Args, Subcommand};
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use ledger::{AssetId, Role};
 use protocol::Call as _;
 use protocol::request::asset;
 use protocol::response::books::asset::Asset;
+use terminal::text;
 
-use super::ppa::wording::id;
 use super::printed_commands::quoted;
-use super::support::client::{Connection, random_key};
-use super::{Failure, refusals, text};
+use super::support::client::Connection;
+use super::support::id::parse_id;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -39,7 +41,7 @@ struct Add {
     #[arg(value_parser = new_id)]
     id: String,
     /// The existing asset that covers its deficit and takes its surplus; by default the grid.
-    #[arg(long, value_name = "ASSET", value_parser = id)]
+    #[arg(long, value_name = "ASSET", value_parser = parse_id)]
     upstream: Option<String>,
     #[command(flatten)]
     connection: Connection,
@@ -59,7 +61,7 @@ fn new_id(text: &str) -> Result<String, String> {
             "this is a scope of several assets; expected the id of one, such as barn/house".to_owned(),
         );
     }
-    id(text)
+    parse_id(text)
 }
 
 async fn look_up(client: &Client, id: &str) -> Result<ApiResponse, Failure> {

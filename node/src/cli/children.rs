@@ -13,6 +13,7 @@ use std::process::ExitStatus;
 use std::time::Duration;
 use std::{fs, io};
 
+use causes::Failure;
 use local_cluster::{NodeProcess, NodeSpec, last_log_line};
 use rustix::process::Signal;
 use terminal::errln;
@@ -21,7 +22,6 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::Failure;
 use super::fault_controller::{FaultController, Process};
 
 pub(super) use local_cluster::NodeSpec as Recipe;

@@ -1,12 +1,13 @@
 //! `gridseal completions`: prints a script with which a shell completes commands, options and actions.
 
+use causes::Failure;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, CommandFactory as _};
 use clap_complete::Shell;
 use protocol::request;
 use terminal::output;
 
-use super::{Cli, Failure};
+use super::Cli;
 
 /// Print a script with which your shell completes commands, options and the actions of `call`.
 #[derive(Debug, Args)]

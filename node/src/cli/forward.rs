@@ -3,16 +3,19 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use ::causes::Failure;
+use admin::plain_text;
+use calls::refusals;
 use clap::Args;
 use config::Exposure;
-use forward::{Config, Error};
+use forward::Config;
 use ledger::Role;
+use terminal::causes;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
+use super::printed_commands;
 use super::support::client::Connection;
-use super::support::plain_text;
-use super::{Failure, causes, printed_commands, refusals};
 
 /// Records the readings of a site's meters from MQTT, and books their totals whenever the cluster can be
 /// reached.
@@ -100,16 +103,5 @@ impl Forward {
         refusals::needs(Role::Metering, None);
         let client = self.connection.client(Duration::from_secs(self.timeout))?;
         Ok(printed_commands::plainly(forward::run(&config, &client, stop)).await?)
-    }
-}
-
-impl From<Error> for Failure {
-    fn from(error: Error) -> Self {
-        match error {
-            Error::Cluster(error) => error.into(),
-            Error::Reversed(message) => Failure::Usage(message.printed()),
-            Error::Unsaved(_) => Failure::Broken(error.to_string()),
-            _ => Failure::Usage(error.to_string()),
-        }
     }
 }

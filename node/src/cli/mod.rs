@@ -9,19 +9,16 @@ mod audit;
 mod backup;
 mod bench;
 mod bill;
+mod book;
 mod r#break;
 mod call;
-mod causes;
 mod children;
 mod community;
 mod completions;
 mod demo;
-mod endorse;
 mod fault_controller;
 mod fault_wording;
 mod forward;
-mod founding_zone;
-mod grants;
 mod help;
 mod import;
 mod invoice;
@@ -32,7 +29,6 @@ mod node;
 mod ppa;
 mod printed_commands;
 mod recover;
-mod refusals;
 mod role;
 mod rules;
 mod seal;
@@ -40,16 +36,13 @@ mod signing;
 mod status;
 mod study;
 mod support;
-mod text;
-mod totals;
 mod up;
 mod verify;
-mod zone;
 
-use std::fmt;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use causes::Failure;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
@@ -57,7 +50,7 @@ use futures::future::LocalBoxFuture;
 /// Settles off-grid electricity trades (PPAs) on a replicated ledger, with bills that verify offline.
 #[derive(Debug, Parser)]
 #[command(name = "gridseal", version, args_conflicts_with_subcommands = true)]
-#[command(mut_subcommands = support::plain_text::option::add)]
+#[command(mut_subcommands = support::plain_text_option::add)]
 struct Cli {
     #[command(subcommand)]
     command: Option<Command>,
@@ -81,7 +74,7 @@ enum Command {
     Role(role::Command),
     Asset(asset::Command),
     Ppa(ppa::Command),
-    Book(import::book::Book),
+    Book(book::Book),
     Seal(seal::Command),
     Bill(bill::Command),
     Invoice(invoice::Command),
@@ -111,73 +104,6 @@ struct ClusterPaths {
     /// The directory of keys, logs and ledgers.
     #[arg(long, value_name = "DIR", default_value = "data")]
     data: PathBuf,
-}
-
-/// Why a command failed, which determines its exit code.
-#[derive(Debug, Clone, PartialEq, Eq)]
-enum Failure {
-    /// The cluster refused the request, or a verification failed.
-    Refused(String),
-    /// The command line or a file is wrong.
-    Usage(String),
-    /// No node responded, or the outcome is unknown.
-    Unavailable(String),
-    /// An internal or system error.
-    Broken(String),
-}
-
-impl Failure {
-    fn code(&self) -> u8 {
-        match self {
-            Self::Refused(_) => 1,
-            Self::Usage(_) => 2,
-            Self::Unavailable(_) => 3,
-            Self::Broken(_) => 4,
-        }
-    }
-}
-
-impl fmt::Display for Failure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Refused(message)
-            | Self::Usage(message)
-            | Self::Unavailable(message)
-            | Self::Broken(message) => f.write_str(message),
-        }
-    }
-}
-
-impl From<gridseal_client::Error> for Failure {
-    fn from(error: gridseal_client::Error) -> Self {
-        match error {
-            gridseal_client::Error::Refused(message) => Self::Refused(message),
-            gridseal_client::Error::Impossible(message) => Self::Usage(message),
-            gridseal_client::Error::NoAnswer(message) => Self::Unavailable(message),
-        }
-    }
-}
-
-impl From<admin::Failure> for Failure {
-    fn from(failure: admin::Failure) -> Self {
-        match failure {
-            admin::Failure::Refused(message) => Self::Refused(message),
-            admin::Failure::Usage(message) => Self::Usage(message),
-            admin::Failure::Unavailable(message) => Self::Unavailable(message),
-        }
-    }
-}
-
-impl From<config::ConfigError> for Failure {
-    fn from(error: config::ConfigError) -> Self {
-        Self::Usage(error.to_string())
-    }
-}
-
-impl From<config::identity::IdentityError> for Failure {
-    fn from(error: config::identity::IdentityError) -> Self {
-        Self::Usage(error.to_string())
-    }
 }
 
 /// Runs the command that the process was started with.
@@ -214,7 +140,7 @@ fn parse() -> Result<Cli, clap::Error> {
     let mut command = help::grouped(Cli::command());
     let mut matches = command.try_get_matches_from_mut(std::env::args_os())?;
     printed_commands::remember_connection(&matches);
-    if support::plain_text::option::is_given(&matches) {
+    if support::plain_text_option::is_given(&matches) {
         gridseal_client::accept_plain_text();
     }
     Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))
@@ -256,7 +182,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Recover(recover) => vec![recover.place.data.clone()],
         _ => Vec::new(),
     };
-    support::ownership::preserving(written, dispatch(command)).await
+    admin::ownership::preserving(written, dispatch(command)).await
 }
 
 /// Boxes each command's future. Unboxed, all of them would be inlined into one function, which every code
@@ -298,7 +224,42 @@ fn dispatch(command: Command) -> LocalBoxFuture<'static, Result<(), Failure>> {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
+    use causes::Cause as _;
+    use config::Exposure;
+
     use super::*;
+
+    fn accepted_names(command: &clap::Command, names: &mut BTreeSet<String>) {
+        let options = command.get_arguments();
+        for option in options.filter(|option| option.get_long() == Some("accept")) {
+            let values = option.get_possible_values();
+            assert!(!values.is_empty(), "{} must list its causes", command.get_name());
+            names.extend(values.iter().map(|value| value.get_name().to_owned()));
+        }
+        for subcommand in command.get_subcommands() {
+            accepted_names(subcommand, names);
+        }
+    }
+
+    #[test]
+    fn the_reference_lists_each_cause_with_a_remedy_and_no_other() {
+        let mut names = BTreeSet::new();
+        accepted_names(&Cli::command(), &mut names);
+        names.extend(Exposure::NAMES.iter().map(|&name| name.to_owned()));
+
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/causes.md");
+        let page = std::fs::read_to_string(path).expect("the reference");
+        let mut listed = BTreeSet::new();
+        for row in page.lines().filter(|line| line.starts_with("| `")) {
+            let cells = Vec::from_iter(row.trim_matches('|').split(" | ").map(str::trim));
+            assert!(cells.len() == 3 && !cells.contains(&""), "{row}");
+            listed.insert(cells[0].trim_matches('`').to_owned());
+        }
+
+        assert_eq!(listed, names);
+    }
 
     #[test]
     fn the_command_line_is_consistent() {

@@ -5,7 +5,10 @@ use std::io::Read as _;
 use std::path::Path;
 use std::time::Duration;
 
-use ::causes::{Accepted, Cause as _, printed};
+use ::causes::{Accepted, Cause as _, Failure, printed};
+use admin::cluster_file;
+use admin::grants::{self, KeptGrant, Revocation};
+use calls::idempotency::random_key;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use config::identity::{self, key_x};
@@ -18,13 +21,10 @@ use protocol::input::ids::normalized;
 use protocol::input::{Json, parse};
 use protocol::request::access;
 use protocol::response::books::write::Pending;
-use terminal::outln;
+use terminal::{causes, outln, text};
 
-use super::grants::{self, KeptGrant, Revocation};
 use super::printed_commands::quoted;
-use super::support::client::{self, Connection, random_key};
-use super::support::cluster_file;
-use super::{Failure, causes, text};
+use super::support::client::{self, Connection};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// How much of a public key's file is read. A valid one is much shorter.

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use calls::{held, idempotency, refusals, sealing};
+use causes::Failure;
 use clap::Args;
 use gridseal_client::{ApiRequest, Client};
 use ledger::Role;
@@ -11,12 +13,11 @@ use protocol::request::balancing::DueForCaps;
 use protocol::request::{asset, cluster};
 use protocol::response::books::seal::{EpochResult, Held};
 use protocol::response::node::status::Status;
-use terminal::outln;
 use terminal::progress::Progress;
+use terminal::{outln, text};
 
+use super::support::client;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
-use super::support::{client, held, sealing};
-use super::{Failure, refusals, text};
 
 /// How long a request is retried.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -128,7 +129,7 @@ impl Command {
         tally: &mut Tally,
         advance: impl Fn(u64),
     ) -> Result<(), Failure> {
-        let key = client::random_key()?;
+        let key = idempotency::random_key()?;
         while let Some(first) = epochs.first() {
             let results = match self.under.as_deref() {
                 None => sealing::seal_some(client, 0, &epochs[..epochs.len().min(BATCH)], &key).await?,

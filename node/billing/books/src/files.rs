@@ -92,6 +92,12 @@ pub(crate) fn write_together(files: &[(&Path, &[u8])]) -> Result<(), FileError> 
     write().inspect_err(|_| remove_partials())
 }
 
+impl From<FileError> for causes::Failure {
+    fn from(error: FileError) -> Self {
+        Self::Usage(error.to_string())
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;

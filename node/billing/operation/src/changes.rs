@@ -6,7 +6,7 @@ use community::layout::PriceChange;
 use community::{ALWAYS, Agreement, Delivery, Member, Span, Terms};
 use study::Operation;
 
-use super::wording::{PERCENT, amount, dates, joined, overlaps, price_unit, schedule};
+use crate::wording::{PERCENT, amount, dates, joined, overlaps, price_unit, schedule};
 
 /// The names and values of a block's properties. An empty value is absent.
 type Properties = Vec<(&'static str, String)>;
@@ -159,7 +159,7 @@ fn blocks(terms: &Terms, operation: &Operation) -> Vec<(Heading, Properties)> {
     blocks
 }
 
-pub(super) fn of_terms(recorded: Option<&Terms>, operation: &Operation) -> Vec<String> {
+pub(crate) fn of_terms(recorded: Option<&Terms>, operation: &Operation) -> Vec<String> {
     let old = recorded.map(|terms| blocks(terms, operation)).unwrap_or_default();
     let mut removed: BTreeMap<&Heading, usize> = old.iter().map(|(heading, _)| heading).zip(0..).collect();
     let mut lines = Vec::new();
@@ -208,7 +208,7 @@ pub(super) fn of_terms(recorded: Option<&Terms>, operation: &Operation) -> Vec<S
     lines
 }
 
-pub(super) fn of_prices(change: &PriceChange, terms: &Terms) -> String {
+pub(crate) fn of_prices(change: &PriceChange, terms: &Terms) -> String {
     format!(
         "{} series {}: {} new and {} changed prices {}",
         if change.replaced == 0 { '+' } else { '~' },

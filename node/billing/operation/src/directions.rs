@@ -4,14 +4,14 @@ use community::{Direction, Member, Meter};
 use protocol::request::community::Completeness;
 use protocol::response::books::run::UnstatedDirection;
 
-use super::shared::Session;
+use crate::session::Session;
 
 /// Stands where the values show no direction. The file refuses it, so it can't be pasted by mistake.
 const UNKNOWN: &str = "?";
 
 /// The advice for the meters that lack a direction and have a part from the epoch `unbilled` on. It is empty
 /// if there are none.
-pub(super) async fn lines_to_add(session: &Session, unbilled: u64) -> Vec<String> {
+pub async fn lines_to_add(session: &Session, unbilled: u64) -> Vec<String> {
     let operation = &session.operation;
     let is_needed =
         |meter: &Meter| meter.direction.is_none() && meter.span.end > meter.span.start.max(unbilled);

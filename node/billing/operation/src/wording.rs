@@ -4,11 +4,11 @@ use community::{PriceRule, Rate, Schedule, Span, Terms, When};
 use jiff::civil::Time;
 
 /// How many millionths a unit has, and its name.
-pub(super) type Unit<'a> = (f64, &'a str);
-pub(super) const PERCENT: Unit<'static> = (1e4, "%");
+pub(crate) type Unit<'a> = (f64, &'a str);
+pub(crate) const PERCENT: Unit<'static> = (1e4, "%");
 
 /// Cents, if the currency has hundredths.
-pub(super) fn price_unit(terms: &Terms) -> Unit<'_> {
+pub(crate) fn price_unit(terms: &Terms) -> Unit<'_> {
     match community::currency::decimals(&terms.currency) {
         2 => (1e4, "ct"),
         _ => (1e6, &terms.currency),
@@ -16,7 +16,7 @@ pub(super) fn price_unit(terms: &Terms) -> Unit<'_> {
 }
 
 /// The first few of a list of names.
-pub(super) fn some_of(names: &[impl AsRef<str>]) -> String {
+pub(crate) fn some_of(names: &[impl AsRef<str>]) -> String {
     const NAMED: usize = 10;
     let more = (names.len() > NAMED).then(|| format!("and {} more", names.len() - NAMED));
     joined(
@@ -30,26 +30,26 @@ pub(super) fn some_of(names: &[impl AsRef<str>]) -> String {
 }
 
 /// Whether the file leaves out a text, or gives only blanks.
-pub(super) fn is_blank(text: Option<&str>) -> bool {
+pub(crate) fn is_blank(text: Option<&str>) -> bool {
     text.is_none_or(|text| text.trim().is_empty())
 }
 
-pub(super) fn amount(value: i64, (size, name): Unit<'_>) -> String {
+pub(crate) fn amount(value: i64, (size, name): Unit<'_>) -> String {
     format!("{} {name}", value as f64 / size)
 }
 
 /// Joins the parts that aren't empty.
-pub(super) fn joined(parts: impl IntoIterator<Item = String>, separator: &str) -> String {
+pub(crate) fn joined(parts: impl IntoIterator<Item = String>, separator: &str) -> String {
     let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
     parts.join(separator)
 }
 
-pub(super) fn overlaps(one: &Span, other: &Span) -> bool {
+pub(crate) fn overlaps(one: &Span, other: &Span) -> bool {
     one.start.max(other.start) < one.end.min(other.end)
 }
 
 /// Describes the first and the last day of a span, leaving out a bound that `within` already implies.
-pub(super) fn dates(terms: &Terms, span: &Span, within: &Span) -> String {
+pub(crate) fn dates(terms: &Terms, span: &Span, within: &Span) -> String {
     if !overlaps(span, within) {
         return "never".to_owned();
     }
@@ -92,7 +92,7 @@ fn conditions(terms: &Terms, when: &When) -> [String; 4] {
     ]
 }
 
-pub(super) fn schedule(terms: &Terms, schedule: &Schedule, unit: Unit<'_>) -> String {
+pub(crate) fn schedule(terms: &Terms, schedule: &Schedule, unit: Unit<'_>) -> String {
     let entries = schedule.entries.iter().map(|(when, rate)| {
         let rate = match rate {
             Rate::Fixed(value) => amount(*value, unit),

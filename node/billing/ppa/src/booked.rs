@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
 use ledger::base::units::EPOCHS;
 use proofs::bill::MOST_EPOCHS;
@@ -9,18 +10,18 @@ use protocol::Call as _;
 use protocol::request::balancing::{Course, Epochs};
 use protocol::response::books::epoch::Exchanged;
 
-use crate::cli::Failure;
-
 /// Whose statements count.
 #[derive(Clone, Copy)]
-pub(super) enum Booked<'a> {
+pub enum Booked<'a> {
+    /// Those of any asset.
     Anywhere,
+    /// Those of these assets.
     To(&'a [&'a str]),
 }
 
 impl Booked<'_> {
     /// The last booked epoch of a range.
-    pub(super) async fn last(self, client: &Client, epochs: Range<u64>) -> Result<Option<u64>, Failure> {
+    pub async fn last(self, client: &Client, epochs: Range<u64>) -> Result<Option<u64>, Failure> {
         let before = epochs.end.min(EPOCHS - 1);
         let last = match self {
             Booked::Anywhere => last_anywhere(client, before).await?,
@@ -30,11 +31,7 @@ impl Booked<'_> {
     }
 
     /// Periods that cover the booked epochs of a range and are short enough for `seal`, oldest first.
-    pub(super) async fn periods(
-        self,
-        client: &Client,
-        mut epochs: Range<u64>,
-    ) -> Result<Vec<Range<u64>>, Failure> {
+    pub async fn periods(self, client: &Client, mut epochs: Range<u64>) -> Result<Vec<Range<u64>>, Failure> {
         let mut periods = Vec::new();
         while let Some(last) = self.last(client, epochs.clone()).await? {
             // Listing an asset's epochs would load them from the archive, so the first is found by bisection.

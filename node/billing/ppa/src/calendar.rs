@@ -1,36 +1,40 @@
 //! Reads dates as `bill` does, and shows epochs as local times.
 
+use calls::epoch_clock::{EpochClock, LAST};
+use causes::Failure;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use proofs::bill::Period;
 
-use crate::cli::Failure;
-use crate::cli::support::epoch_clock::{EpochClock, LAST};
-
-pub(super) struct Calendar {
+/// A cluster's epochs in the user's time zone.
+pub struct Calendar {
     clock: EpochClock,
     zone: TimeZone,
 }
 
 impl Calendar {
-    pub(super) fn new(clock: EpochClock, zone: TimeZone) -> Calendar {
+    /// The calendar at the clock's time.
+    pub fn new(clock: EpochClock, zone: TimeZone) -> Calendar {
         Calendar { clock, zone }
     }
 
-    pub(super) fn current(&self) -> u64 {
+    /// The epoch that is running.
+    pub fn current(&self) -> u64 {
         self.clock.current()
     }
 
-    pub(super) fn next(&self) -> u64 {
+    /// The first epoch that hasn't begun.
+    pub fn next(&self) -> u64 {
         self.current() + 1
     }
 
-    pub(super) fn epoch_ms(&self) -> u64 {
+    /// The length of an epoch.
+    pub fn epoch_ms(&self) -> u64 {
         self.clock.epoch_ms
     }
 
     /// For `from` the first epoch that is meant, and for `to` the first one after those.
-    pub(super) fn read(&self, option: &'static str, text: &str) -> Result<u64, Failure> {
+    pub fn read(&self, option: &'static str, text: &str) -> Result<u64, Failure> {
         // As an epoch, 2027 is in 1970, so a price that is meant for next year would replace all earlier
         // ones.
         if let Ok(year @ 2000..=2099) = text.trim().parse::<u64>() {
@@ -64,13 +68,13 @@ impl Calendar {
     }
 
     /// The start of an epoch as `--from` and the API read it, whatever the time zone.
-    pub(super) fn argument(&self, epoch: u64) -> String {
+    pub fn argument(&self, epoch: u64) -> String {
         self.start(epoch)
             .map_or_else(|| epoch.to_string(), |time| time.to_string())
     }
 
     /// When an epoch begins.
-    pub(super) fn show(&self, epoch: u64) -> String {
+    pub fn show(&self, epoch: u64) -> String {
         let format = if self.clock.epoch_ms.is_multiple_of(60_000) {
             "%Y-%m-%d %H:%M %Z"
         } else {

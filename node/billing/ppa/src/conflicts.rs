@@ -1,30 +1,32 @@
 //! Keeps a key from leaving a request open that its new one contradicts, since others could approve either
 //! for 30 days.
 
-use ::causes::printed;
+use causes::{Failure, printed};
 use config::identity::key_x;
 use protocol::Call as _;
 use protocol::request::access::{Pending, Withdraw};
 use protocol::response::books::ppa::Ppa;
+use terminal::text::say;
 
-use super::session::{Session, approval, withdrawal};
-use super::waiting::{self, Request, Waiting};
-use super::wording::say;
-use crate::cli::Failure;
+use crate::session::{Session, approval, withdrawal};
+use crate::waiting::{self, Request, Waiting};
 
 /// What a command's request would do to the ledger.
-pub(super) enum Effect {
+pub enum Effect {
     /// All is as wanted already.
     Nothing,
-    /// It changes something. `harm` is another reason for which it needs `--force`.
-    Write { harm: Option<String> },
+    /// It changes something.
+    Write {
+        /// Another reason for which it needs `--force`.
+        harm: Option<String>,
+    },
 }
 
 /// Refuses a request that does harm or conflicts with this key's waiting ones. With `--force`, it withdraws
 /// those instead.
 ///
 /// Call it after all other checks, so that a refused command withdraws nothing.
-pub(super) async fn resolve(
+pub async fn resolve(
     session: &Session<'_>,
     new: &Request,
     ppas: &[Ppa],

@@ -2,25 +2,27 @@
 
 use std::fmt;
 
+use formatting::shell_word as quoted;
 use proofs::bill::is_of_community;
 use protocol::response::books::ppa::Ppa;
 
-use crate::cli::printed_commands::quoted;
-
 /// A generated contract without a limit has at least this many watt-hours.
-pub(super) const UNLIMITED: i64 = 1 << 32;
+pub const UNLIMITED: i64 = 1 << 32;
 
 /// What has generated a contract.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Origin<'a> {
+pub enum Origin<'a> {
+    /// The community of this name.
     Community(&'a str),
+    /// The certification of the study of this name.
     Study(&'a str),
+    /// The demonstration of `gridseal up`.
     Demonstration,
 }
 
 impl<'a> Origin<'a> {
     /// `None` for a user's own PPA.
-    pub(super) fn of(ppa: &'a Ppa) -> Option<Self> {
+    pub fn of(ppa: &'a Ppa) -> Option<Self> {
         if ppa.id().starts_with("ppa-") && sides_start_with(ppa, "LV3.101_House_") {
             return Some(Origin::Demonstration);
         }

@@ -1,19 +1,22 @@
 //! Reads the limit of an epoch, which is an energy or a power. No I/O.
 
-use crate::cli::Failure;
+use causes::Failure;
 use formatting::quantity::{self, Quantity, QuantityError};
 
 const HOUR_MS: i128 = 3_600_000;
 
 /// The most that a PPA delivers in an epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Limit {
+pub enum Limit {
+    /// An energy.
     WattHours(i64),
+    /// A mean power.
     Watts(i64),
 }
 
 impl Limit {
-    pub(super) fn parse(text: &str) -> Result<Limit, String> {
+    /// Reads a figure with its unit, such as `5kWh` or `10kW`.
+    pub fn parse(text: &str) -> Result<Limit, String> {
         match Quantity::Power.parse(text) {
             Ok(watts @ 0..) => Ok(Limit::Watts(watts)),
             Err(QuantityError::Malformed(power)) => quantity::energy(text)
@@ -27,7 +30,7 @@ impl Limit {
     }
 
     /// The limit in watt-hours. A power is rounded down, so that it is never exceeded.
-    pub(super) fn per_epoch(self, epoch_ms: u64) -> Result<i64, Failure> {
+    pub fn per_epoch(self, epoch_ms: u64) -> Result<i64, Failure> {
         let watts = match self {
             Limit::WattHours(energy) => return Ok(energy),
             Limit::Watts(watts) => watts,

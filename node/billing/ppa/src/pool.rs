@@ -5,35 +5,40 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
 
-use ::causes::printed;
-use formatting::short_decimal;
+use causes::{Failure, printed};
+use formatting::{shell_word as quoted, short_decimal};
 use ledger::Action;
 use ledger::model::contract::{Delivery, Direction, POOL_PRIORITY, WHOLE_SHARE};
 use protocol::response::books::ppa::{DatedPriority, Ppa};
+use terminal::text::say;
 
-use super::calendar::Calendar;
-use super::session::Session;
-use super::waiting::Waiting;
-use super::wording::{listed, listed_ids, say};
-use crate::cli::Failure;
-use crate::cli::printed_commands::quoted;
+use crate::calendar::Calendar;
+use crate::session::Session;
+use crate::waiting::Waiting;
+use crate::wording::{listed, listed_ids};
 
 /// How a shared PPA's part of the surplus is determined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cli) enum Sharing {
+pub enum Sharing {
+    /// In proportion to what its buyer needs.
     ByNeed,
-    Fixed { millionths: u32 },
+    /// As an agreed share.
+    Fixed {
+        /// Of the whole surplus.
+        millionths: u32,
+    },
 }
 
 impl Sharing {
     /// `None` unless the PPA is shared.
-    pub(in crate::cli) fn of(ppa: &Ppa) -> Option<Sharing> {
+    pub fn of(ppa: &Ppa) -> Option<Sharing> {
         let fraction = ppa.current.fields.share?;
         let millionths = fraction.map(|fraction| (fraction * f64::from(WHOLE_SHARE)).round() as i64);
         Some(Sharing::new(millionths.map(u32::try_from).transpose().ok()?))
     }
 
-    pub(super) fn new(millionths: Option<u32>) -> Sharing {
+    /// A fixed share if there is one, and otherwise by need.
+    pub fn new(millionths: Option<u32>) -> Sharing {
         millionths.map_or(Sharing::ByNeed, |millionths| Sharing::Fixed { millionths })
     }
 
@@ -135,18 +140,22 @@ impl Member {
 }
 
 /// A shared PPA that is about to be added.
-pub(super) struct Newcomer<'a> {
-    pub(super) id: &'a str,
-    pub(super) seller: &'a str,
-    pub(super) sharing: Sharing,
-    pub(super) epochs: Range<u64>,
+pub struct Newcomer<'a> {
+    /// Its id.
+    pub id: &'a str,
+    /// The asset whose surplus it shares.
+    pub seller: &'a str,
+    /// How it gets its part.
+    pub sharing: Sharing,
+    /// When it runs.
+    pub epochs: Range<u64>,
 }
 
 /// A newcomer that fits its seller's pool.
-pub(super) struct Admission<'a> {
+pub struct Admission<'a> {
     newcomer: Newcomer<'a>,
     /// `None` if the seller has never had a shared PPA.
-    pub(super) priority: Option<i64>,
+    pub priority: Option<i64>,
     /// The others of the pool while it runs.
     members: Vec<Member>,
 }
@@ -154,7 +163,7 @@ pub(super) struct Admission<'a> {
 impl<'a> Newcomer<'a> {
     /// `known` includes all PPAs of its seller. The requests that are `waiting` count too, because they
     /// would otherwise be refused when they are approved, or before rules 6 break the pool.
-    pub(super) fn admit(
+    pub fn admit(
         self,
         known: &[Ppa],
         waiting: &[Waiting],
@@ -257,7 +266,7 @@ impl<'a> Newcomer<'a> {
 
 impl Admission<'_> {
     /// Says what the newcomer means for the others of its pool.
-    pub(super) fn describe_effect(&self) {
+    pub fn describe_effect(&self) {
         if self.members.is_empty() {
             return;
         }
@@ -275,7 +284,7 @@ impl Admission<'_> {
 
     /// Says whether the other buyers have a say in a proposal. For any other request, the node names those
     /// who must sign.
-    pub(super) fn describe_approvals(&self, session: &Session<'_>) {
+    pub fn describe_approvals(&self, session: &Session<'_>) {
         if self.members.iter().all(|member| session.operates(&member.buyer)) {
             return;
         }
@@ -326,7 +335,7 @@ fn percent(millionths: u64) -> String {
 }
 
 /// Whether two sales are in one pool in this epoch, if both run then.
-pub(super) fn are_pooled(one: &Ppa, other: &Ppa, epoch: u64) -> bool {
+pub fn are_pooled(one: &Ppa, other: &Ppa, epoch: u64) -> bool {
     let [seller, _] = one.roles();
     is_shared_sale(one, seller)
         && is_shared_sale(other, seller)
@@ -335,7 +344,7 @@ pub(super) fn are_pooled(one: &Ppa, other: &Ppa, epoch: u64) -> bool {
 }
 
 /// A sentence for each pool that one seller's sales form in this epoch.
-pub(super) fn describe_all(sales: &[&Ppa], epoch: u64) -> Vec<String> {
+pub fn describe_all(sales: &[&Ppa], epoch: u64) -> Vec<String> {
     let mut pools = Vec::<Vec<&Ppa>>::new();
     for sale in sales {
         if !is_shared_sale(sale, sale.roles()[0]) || !sale.overlaps(&(epoch..u64::MAX)) {

@@ -1,5 +1,6 @@
 //! Reads for which assets the client's key may act.
 
+use causes::Failure;
 use config::identity::key_x;
 use gridseal_client::Client;
 use ledger::{AssetId, Role, Scope};
@@ -7,20 +8,20 @@ use protocol::input::{Json, parse};
 use protocol::request::access;
 use protocol::response::node::access::{ListedGrant, Rights};
 
-use crate::cli::Failure;
-
+/// The assets that a key operates, and those that it reads.
 #[derive(Default)]
-pub(in crate::cli) struct KeyRights {
+pub struct KeyRights {
     /// What the key operates; `None` if writes need no role and nobody's consent.
     operated: Option<Vec<Scope>>,
     /// The assets whose contracts it may read; `None` if it reads all.
     readable: Option<Vec<Scope>>,
     /// Whether the key is known to be in a cluster that seals by its own policy.
-    pub(super) seals_itself: bool,
+    pub seals_itself: bool,
 }
 
 impl KeyRights {
-    pub(in crate::cli) async fn read(client: &Client) -> Result<Self, Failure> {
+    /// Fetches the key's grants. A client without a key has no restriction.
+    pub async fn read(client: &Client) -> Result<Self, Failure> {
         let mut found = Self::default();
         let Some(key) = client.signer().map(|key| key_x(&key)) else {
             return Ok(found);
@@ -47,26 +48,28 @@ impl KeyRights {
         Ok(found)
     }
 
-    pub(super) fn has_roles(&self) -> bool {
+    /// Whether the key is limited to its roles, and needs other parties' consent.
+    pub fn has_roles(&self) -> bool {
         self.operated.is_some()
     }
 
-    pub(in crate::cli) fn operates(&self, asset: &str) -> bool {
+    /// Whether the key may act for an asset.
+    pub fn operates(&self, asset: &str) -> bool {
         covers(self.operated.as_deref(), asset)
     }
 
-    pub(super) fn are_reads_private(&self) -> bool {
+    pub(crate) fn are_reads_private(&self) -> bool {
         self.readable.is_some()
     }
 
     /// Whether the key sees all contracts of an asset.
-    pub(in crate::cli) fn reads(&self, asset: &str) -> bool {
+    pub fn reads(&self, asset: &str) -> bool {
         covers(self.readable.as_deref(), asset)
     }
 }
 
 /// Whether the client reads only what its roles allow. Nodes of release 0.12.0 report only `joint`.
-pub(super) fn is_filtered(rights: &Rights) -> bool {
+pub fn is_filtered(rights: &Rights) -> bool {
     rights.filtered || rights.joint
 }
 

@@ -1,10 +1,12 @@
-//! What all writes share: their options, the key's roles, sending, and the advice on signatures.
+//! What all writes share: their date, the key's roles, sending, and the advice on signatures.
 
-use std::time::Duration;
-
-use ::causes::{Command, printed};
-use clap::Args;
+use calls::epoch_clock::EpochClock;
+use calls::idempotency::random_key;
+use calls::refusals;
+use causes::{Command, Failure, printed};
+use formatting::shell_word as quoted;
 use gridseal_client::{ApiRequest, ApiResponse, Client, missing_in_words};
+use jiff::tz::TimeZone;
 use ledger::{Digest, Role};
 use proofs::bill::is_of_community;
 use protocol::Call;
@@ -13,78 +15,60 @@ use protocol::response::books::ppa::Ppa;
 use protocol::response::books::write::Pending;
 use protocol::review::years_around;
 use serde_json::json;
+use terminal::text::{self, say};
 
-use super::booked::Booked;
-use super::calendar::Calendar;
-use super::rights::KeyRights;
-use super::wording::say;
-use crate::cli::printed_commands::quoted;
-use crate::cli::support::client::{Connection, random_key};
-use crate::cli::support::epoch_clock::EpochClock;
-use crate::cli::zone::ZoneOption;
-use crate::cli::{Failure, refusals, text};
+use crate::booked::Booked;
+use crate::calendar::Calendar;
+use crate::rights::KeyRights;
 
-pub(super) const TIMEOUT: Duration = Duration::from_secs(20);
-
-// This struct has no doc comment, because clap would put it at the top of the command's help.
-#[derive(Debug, Args)]
-pub(super) struct Options {
-    /// The first day (2026-11-01), time (2026-11-01T06:00) or epoch that is affected; by default the next
-    /// epoch. `last` is the newest epoch that has ended. For `change` and `end`, `start` is the PPA's first
-    /// epoch.
-    #[arg(long, value_name = "WHEN")]
-    from: Option<String>,
-    #[command(flatten)]
-    zone: ZoneOption,
-    /// Do it even if it overlaps or undoes something else, and withdraw your waiting requests that conflict
-    /// with it. The refusal without it says what.
-    #[arg(long)]
+/// One command's work on a cluster's PPAs.
+pub struct Session<'a> {
+    /// The value of `--from`.
+    from: Option<&'a str>,
     force: bool,
-    #[command(flatten)]
-    connection: Connection,
-}
-
-pub(super) struct Session<'a> {
-    options: &'a Options,
-    pub(super) client: Client,
-    pub(super) calendar: Calendar,
-    pub(super) rights: KeyRights,
+    /// The client, with the user's key.
+    pub client: Client,
+    /// The cluster's epochs when the command began.
+    pub calendar: Calendar,
+    /// What the key may do.
+    pub rights: KeyRights,
 }
 
 /// The indented command that withdraws a waiting request.
-pub(super) fn withdrawal(digest: Digest) -> String {
+pub(crate) fn withdrawal(digest: Digest) -> String {
     let withdraw = Command::new("call access.withdraw").parameter("digest", digest);
     format!("  {}", withdraw.printed())
 }
 
 /// The indented command with which another party approves a waiting request.
-pub(super) fn approval(digest: Digest) -> String {
+pub(crate) fn approval(digest: Digest) -> String {
     let approve = Command::new("approve").operand(digest).option("key", "FILE");
     format!("  {}", approve.printed())
 }
 
 impl<'a> Session<'a> {
-    pub(super) async fn open(options: &'a Options) -> Result<Self, Failure> {
-        refusals::needs(Role::Operator, None);
-
-        let client = options.connection.connect(TIMEOUT).await?;
-        let zone = options.zone.or_of_cluster(&client).await?;
+    /// Reads the cluster's clock and the key's rights. `from` and `force` are the options of those names.
+    pub async fn open(
+        client: Client,
+        zone: TimeZone,
+        from: Option<&'a str>,
+        force: bool,
+    ) -> Result<Self, Failure> {
         let calendar = Calendar::new(EpochClock::fetch(&client).await?, zone);
         let rights = KeyRights::read(&client).await?;
         let session = Session {
-            options,
+            from,
+            force,
             client,
             calendar,
             rights,
         };
-        session
-            .warn_of_distant_number("from", options.from.as_deref())
-            .await?;
+        session.warn_of_distant_number("from", from).await?;
         Ok(session)
     }
 
     /// Whether the ledger itself keeps pools whole.
-    pub(super) async fn keeps_pools(&self) -> Result<bool, Failure> {
+    pub async fn keeps_pools(&self) -> Result<bool, Failure> {
         let status = self
             .client
             .fetch(0, &protocol::request::cluster::Status::new())
@@ -93,7 +77,7 @@ impl<'a> Session<'a> {
     }
 
     /// Warns of an option such as `--from 202702`, which is an epoch in 1975.
-    pub(super) async fn warn_of_distant_number(
+    pub async fn warn_of_distant_number(
         &self,
         option: &'static str,
         value: Option<&str>,
@@ -121,29 +105,27 @@ impl<'a> Session<'a> {
     }
 
     /// Whether other parties' consent and notice apply to the key.
-    pub(super) fn has_roles(&self) -> bool {
+    pub fn has_roles(&self) -> bool {
         self.rights.has_roles()
     }
 
-    pub(super) fn operates(&self, asset: &str) -> bool {
+    /// Whether the key may act for an asset.
+    pub fn operates(&self, asset: &str) -> bool {
         self.rights.operates(asset)
     }
 
-    pub(super) fn is_from_start(&self) -> bool {
-        self.options.from.as_deref() == Some("start")
+    /// Whether the date is `start`, which stands for a PPA's first epoch.
+    pub fn is_from_start(&self) -> bool {
+        self.from == Some("start")
     }
 
     /// The epoch of `--from`, if it is given.
-    pub(super) fn date(&self) -> Result<Option<u64>, Failure> {
-        self.options
-            .from
-            .as_deref()
-            .map(|text| self.calendar.read("from", text))
-            .transpose()
+    pub fn date(&self) -> Result<Option<u64>, Failure> {
+        self.from.map(|text| self.calendar.read("from", text)).transpose()
     }
 
     /// Like [`Session::date`], and `start` is this PPA's first epoch.
-    pub(super) fn date_in(&self, ppa: &Ppa) -> Result<Option<u64>, Failure> {
+    pub fn date_in(&self, ppa: &Ppa) -> Result<Option<u64>, Failure> {
         if self.is_from_start() {
             Ok(Some(ppa.lifetime().start))
         } else {
@@ -151,13 +133,13 @@ impl<'a> Session<'a> {
         }
     }
 
-    pub(super) fn is_forced(&self) -> bool {
-        self.options.force
+    pub(crate) fn is_forced(&self) -> bool {
+        self.force
     }
 
     /// Refuses for this reason, unless `--force` is given.
-    pub(super) fn require_force(&self, reason: &str) -> Result<(), Failure> {
-        if self.options.force {
+    pub(crate) fn require_force(&self, reason: &str) -> Result<(), Failure> {
+        if self.force {
             Ok(())
         } else {
             Err(Failure::Refused(format!(
@@ -166,13 +148,14 @@ impl<'a> Session<'a> {
         }
     }
 
-    pub(super) async fn find(&self, id: &str) -> Result<Option<Ppa>, Failure> {
+    /// The PPA with this id, if the key may read it.
+    pub async fn find(&self, id: &str) -> Result<Option<Ppa>, Failure> {
         let request = contract::History::new().contract_id(id);
         Ok(self.client.fetch(0, &request).await?.pop())
     }
 
     /// The PPA that a command changes.
-    pub(super) async fn existing(&self, id: &str) -> Result<Ppa, Failure> {
+    pub async fn existing(&self, id: &str) -> Result<Ppa, Failure> {
         let ppa = self.find(id).await?.ok_or_else(|| self.unknown(id))?;
         // A contract between a community and an outsider isn't from its file, and it must be possible to end
         // it.
@@ -201,7 +184,7 @@ impl<'a> Session<'a> {
     }
 
     /// Refuses a seller whose PPAs the key doesn't see, as they would seem not to exist.
-    pub(super) fn refuse_unreadable(&self, seller: &str) -> Result<(), Failure> {
+    pub fn refuse_unreadable(&self, seller: &str) -> Result<(), Failure> {
         if self.rights.reads(seller) {
             return Ok(());
         }
@@ -218,7 +201,7 @@ impl<'a> Session<'a> {
     }
 
     /// Refuses an asset that `gridseal community` manages.
-    pub(super) async fn refuse_community(&self, asset: &str) -> Result<(), Failure> {
+    pub async fn refuse_community(&self, asset: &str) -> Result<(), Failure> {
         let Some((name, _)) = asset.split_once('/').filter(|_| is_of_community(asset)) else {
             return Ok(());
         };
@@ -238,7 +221,8 @@ impl<'a> Session<'a> {
         )))
     }
 
-    pub(super) async fn send(&self, request: &impl Call) -> Result<ApiResponse, Failure> {
+    /// Sends a write with a new idempotency key.
+    pub async fn send(&self, request: &impl Call) -> Result<ApiResponse, Failure> {
         Ok(self
             .client
             .call(0, &ApiRequest::of(request).with_key(random_key()?))
@@ -247,7 +231,7 @@ impl<'a> Session<'a> {
 
     /// Sends a new version with its date as a time. The node would warn of a price step in five years if that
     /// came as a number.
-    pub(super) async fn send_version(&self, version: &contract::Replace) -> Result<ApiResponse, Failure> {
+    pub async fn send_version(&self, version: &contract::Replace) -> Result<ApiResponse, Failure> {
         let mut body = json!(version);
         if let Some(from) = version.valid_from {
             body["valid_from"] = self.calendar.argument(from).into();
@@ -263,7 +247,7 @@ impl<'a> Session<'a> {
     /// Only the ledger knows whether it does. So without `--from`, the action is tried for the next epoch. If
     /// that has to wait, it is withdrawn and sent without a date, so that a late approval can't change the
     /// past.
-    pub(super) async fn send_dated<R: Call + Clone>(
+    pub async fn send_dated<R: Call + Clone>(
         &self,
         request: R,
         dated: fn(R, u64) -> R,
@@ -283,12 +267,7 @@ impl<'a> Session<'a> {
 
     /// If the write waits for signatures, says what would then be the case and who must sign, and returns
     /// true.
-    pub(super) async fn report_waiting(
-        &self,
-        response: &ApiResponse,
-        from: Option<u64>,
-        effect: &str,
-    ) -> bool {
+    pub async fn report_waiting(&self, response: &ApiResponse, from: Option<u64>, effect: &str) -> bool {
         let Ok(waiting) = response.decode::<Pending>() else {
             return false;
         };

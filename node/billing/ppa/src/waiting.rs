@@ -1,5 +1,8 @@
 //! Reads the requests about PPAs that wait for signatures, and describes them.
 
+use calls::pending::action as decode_action;
+use causes::Failure;
+use formatting::shell_word as quoted;
 use gridseal_client::{Client, missing_in_words};
 use ledger::model::contract::{Change, Delivery, Direction, Terms};
 use ledger::{Action, ContractId, Digest, Epoch};
@@ -7,42 +10,57 @@ use protocol::request::access::Pending;
 use protocol::response::books::ppa::Ppa;
 use protocol::response::books::write::Missing;
 use serde_json::json;
+use terminal::{cents, kwh};
 
-use super::calendar::Calendar;
-use super::wording::{cents, kwh, names};
-use crate::cli::Failure;
-use crate::cli::printed_commands::quoted;
-use crate::cli::signing::decode_action;
+use crate::calendar::Calendar;
+use crate::wording::names;
 
 /// A write about PPAs. A repeated command makes an equal request.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Request {
+pub struct Request {
     /// The PPA's first id, or the seller of an order.
-    pub(super) subject: String,
-    pub(super) from: Option<u64>,
-    pub(super) kind: Kind,
+    pub subject: String,
+    /// The epoch from which it applies, if it names one.
+    pub from: Option<u64>,
+    /// What it changes.
+    pub kind: Kind,
 }
 
+/// What a request changes.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub enum Kind {
+    /// It adds a PPA.
     Add(NewPpa),
-    Version { price: i64, energy: i64 },
+    /// It gives a PPA its next version.
+    Version {
+        /// In millionths of the currency per kWh.
+        price: i64,
+        /// The limit of an epoch, in watt-hours.
+        energy: i64,
+    },
+    /// It confirms or ends a PPA, or changes its status otherwise.
     Status(Change),
+    /// It gives a seller's PPAs this order.
     Order(Vec<String>),
 }
 
+/// The terms of a PPA that is to be added.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct NewPpa {
+pub struct NewPpa {
     /// The seller and the buyer.
-    pub(super) roles: [String; 2],
-    pub(super) price: i64,
-    pub(super) energy: i64,
-    pub(super) delivery: String,
+    pub roles: [String; 2],
+    /// In millionths of the currency per kWh.
+    pub price: i64,
+    /// The limit of an epoch, in watt-hours.
+    pub energy: i64,
+    /// The kind of delivery, as the API names it.
+    pub delivery: String,
     /// In millionths.
-    pub(super) share: Option<u32>,
-    pub(super) total: Option<i64>,
+    pub share: Option<u32>,
+    /// The lifetime cap, in watt-hours.
+    pub total: Option<i64>,
     /// The epoch after its last one, or `u64::MAX`.
-    pub(super) end: u64,
+    pub end: u64,
 }
 
 impl NewPpa {
@@ -119,7 +137,7 @@ impl Request {
     }
 
     /// Its first epoch if it were approved now. `notice` is that of its PPA.
-    pub(super) fn start(&self, next_epoch: u64, notice: u64) -> u64 {
+    pub fn start(&self, next_epoch: u64, notice: u64) -> u64 {
         match (self.from, &self.kind) {
             (Some(from), _) => from,
             (None, Kind::Status(Change::Cancel)) => next_epoch.saturating_add(notice),
@@ -128,7 +146,7 @@ impl Request {
     }
 
     /// Whether the two can't both take effect as they were meant, in whichever order they are approved.
-    pub(super) fn conflicts_with(&self, other: &Request, next_epoch: u64, notice: u64) -> bool {
+    pub fn conflicts_with(&self, other: &Request, next_epoch: u64, notice: u64) -> bool {
         let own_start = self.start(next_epoch, notice);
         let other_start = other.start(next_epoch, notice);
         match (&self.kind, &other.kind) {
@@ -148,7 +166,7 @@ impl Request {
     }
 
     /// What follows "the request to".
-    pub(super) fn describe(&self, calendar: &Calendar) -> String {
+    pub fn describe(&self, calendar: &Calendar) -> String {
         let subject = quoted(&self.subject);
         let what = match &self.kind {
             Kind::Add(new) => format!("add {subject} with {} and {}", cents(new.price), kwh(new.energy)),
@@ -170,22 +188,24 @@ impl Request {
 }
 
 /// A request that lacks signatures.
-pub(super) struct Waiting {
-    pub(super) request: Request,
-    pub(super) digest: Digest,
+pub struct Waiting {
+    /// What it asks for.
+    pub request: Request,
+    /// The digest by which it is approved or withdrawn.
+    pub digest: Digest,
     /// Whether the reader is known to be one of those who must sign it.
-    pub(super) awaits_reader: bool,
+    pub awaits_reader: bool,
     missing: Missing,
     /// The epoch from which it applies even without them.
-    pub(super) deferred_until: Option<u64>,
+    pub(crate) deferred_until: Option<u64>,
     /// What it does beyond its figures, in parentheses, or nothing.
     caveats: String,
-    pub(super) action: Action,
+    pub(crate) action: Action,
 }
 
 impl Waiting {
     /// What waits for whom, as it follows "the" or "your".
-    pub(super) fn describe(&self, calendar: &Calendar) -> String {
+    pub fn describe(&self, calendar: &Calendar) -> String {
         let what = self.request.describe(calendar) + &self.caveats;
         let whom = missing_in_words(&json!(self.missing));
         let needs_nobody = self.missing.parties.is_empty() && self.missing.admins == 0;
@@ -229,7 +249,7 @@ fn caveats(action: &Action, ppas: &[Ppa]) -> String {
 }
 
 /// The requests that the client has signed or is asked to sign, if they add a PPA or change one of these.
-pub(super) async fn read_all(client: &Client, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
+pub async fn read_all(client: &Client, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
     let mut requests = Vec::new();
     for signed in [true, false] {
         for mut waiting in read(client, Pending::new().signed(signed), ppas).await? {
@@ -244,7 +264,7 @@ pub(super) async fn read_all(client: &Client, ppas: &[Ppa]) -> Result<Vec<Waitin
 }
 
 /// Of the actions that a query selects, those that add a PPA or change one of these.
-pub(super) async fn read(client: &Client, query: Pending, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
+pub(crate) async fn read(client: &Client, query: Pending, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
     let mut found = Vec::new();
     let mut next = Some(0);
     while let Some(offset) = next {

@@ -13,3 +13,13 @@ pub enum Error {
     #[error("{0}")]
     NoAnswer(String),
 }
+
+impl From<Error> for causes::Failure {
+    fn from(error: Error) -> Self {
+        match error {
+            Error::Refused(message) => Self::Refused(message),
+            Error::Impossible(message) => Self::Usage(message),
+            Error::NoAnswer(message) => Self::Unavailable(message),
+        }
+    }
+}

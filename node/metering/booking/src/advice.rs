@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ::causes::Command;
+use calls::seal_right;
+use causes::Command;
 use formatting::abridged_list;
 use import::Window;
 use terminal::thousands;
 
-use super::EPOCH_MS;
-use crate::cli::support::seal_right;
+use crate::EPOCH_MS;
 
 /// The number of meters or labels that a list names.
 const MAX_NAMED: usize = 5;
@@ -19,19 +19,19 @@ const WEEK: usize = 7 * 96;
 
 /// The meters that an import adds to epochs that were sealed without them.
 #[derive(Clone, Default)]
-pub(super) struct LateMeters {
+pub(crate) struct LateMeters {
     meters: BTreeSet<Arc<str>>,
     epochs: BTreeSet<u64>,
 }
 
 impl LateMeters {
-    pub(super) fn add(&mut self, epoch: u64, meter: &Arc<str>) {
+    pub(crate) fn add(&mut self, epoch: u64, meter: &Arc<str>) {
         self.meters.insert(Arc::clone(meter));
         self.epochs.insert(epoch);
     }
 
     /// Says how to avoid sealing these epochs twice. `None` if they are few.
-    pub(super) fn advice(&self) -> Option<String> {
+    pub(crate) fn advice(&self) -> Option<String> {
         if self.epochs.len() <= WEEK {
             return None;
         }
@@ -47,7 +47,7 @@ impl LateMeters {
 }
 
 /// Names the labels of a window's values, since only a value with the same label corrects one.
-pub(super) fn labels(window: &Window) -> String {
+pub(crate) fn labels(window: &Window) -> String {
     let mut meters = BTreeMap::<&str, BTreeSet<Arc<str>>>::new();
     for channel in window.channels() {
         meters
@@ -66,7 +66,7 @@ pub(super) fn labels(window: &Window) -> String {
 }
 
 /// Says that an import doesn't replace all that these meters had. `None` without any meter.
-pub(super) fn remaining_values(meters: &BTreeSet<Arc<str>>) -> Option<String> {
+pub(crate) fn remaining_values(meters: &BTreeSet<Arc<str>>) -> Option<String> {
     let first = meters.first()?;
     let clear = Command::new("import")
         .option("clear", if meters.len() == 1 { first } else { "METER" })

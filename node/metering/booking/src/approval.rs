@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use calls::idempotency::random_key;
+use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
 use import::{Change, Window};
 use ledger::model::allowance::Allowance;
@@ -11,21 +13,19 @@ use protocol::request::access::Withdraw;
 use protocol::response::Hex;
 use terminal::thousands;
 
-use super::super::Failure;
-use super::super::support::client::random_key;
-
 /// A batch that waits for consent.
-pub(super) struct Waiting {
-    pub(super) digest: Hex,
-    pub(super) values: usize,
+pub struct Waiting {
+    pub(crate) digest: Hex,
+    pub(crate) values: usize,
 }
 
 /// The sums of all that remains to be booked, by meter.
 #[derive(Default)]
-pub(super) struct Remainder(BTreeMap<Arc<str>, Allowance>);
+pub struct Remainder(BTreeMap<Arc<str>, Allowance>);
 
 impl Remainder {
-    pub(super) fn add(&mut self, window: &Window, changes: &[Change<'_>]) -> Result<(), Failure> {
+    /// Counts a window's changes.
+    pub fn add(&mut self, window: &Window, changes: &[Change<'_>]) -> Result<(), Failure> {
         for change in changes {
             let meter = &window.meters[change.entry.meter];
             let (Ok(id), Ok(epoch)) = (meter.parse(), Epoch::new(change.entry.epoch)) else {
@@ -44,7 +44,7 @@ impl Remainder {
 
     /// Replaces the waiting batch with one request for the whole remainder, and says what to do next. `None`
     /// if the batch stays, because it is all that remains or the cluster has rules 2.
-    pub(super) async fn request(self, client: &Client, batch: &Waiting) -> Result<Option<String>, Failure> {
+    pub async fn request(self, client: &Client, batch: &Waiting) -> Result<Option<String>, Failure> {
         let count: u64 = self.0.values().map(|sums| sums.count).sum();
         if count <= batch.values as u64 {
             return Ok(None);

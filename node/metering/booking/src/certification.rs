@@ -3,21 +3,20 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use ::causes::printed;
+use calls::poll::Poll;
+use calls::sealing::EpochList;
+use causes::{Failure, printed};
 use gridseal_client::Client;
 use meters::Clock;
 use protocol::response::books::epoch::EpochSummary;
 use terminal::progress::Progress;
 
-use crate::cli::Failure;
-use crate::cli::support::poll::Poll;
-use crate::cli::support::sealing::EpochList;
-
 const PAUSE: Duration = Duration::from_millis(250);
 /// How long to wait while the cluster certifies none of them.
 const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 
-pub(super) async fn wait(client: &Client, mut epochs: BTreeSet<u64>, clock: &Clock) -> Result<(), Failure> {
+/// Shows the progress, and fails if none of the epochs is certified for two minutes.
+pub async fn wait(client: &Client, mut epochs: BTreeSet<u64>, clock: &Clock) -> Result<(), Failure> {
     remove_certified(client, &mut epochs).await?;
     let progress = Progress::new("quarter-hours certified", epochs.len() as u64);
     let mut poll = Poll::new(PAUSE, STALL_TIMEOUT);

@@ -7,6 +7,8 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use calls::sealing::EpochList;
+use causes::Failure;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gridseal_client::{ApiRequest, Client};
 use import::{Entry, Stored, Window, tidy};
@@ -15,9 +17,7 @@ use protocol::request::asset;
 use protocol::request::balancing::{Course, Journal, Metered};
 use protocol::request::metering::LastReading;
 use protocol::response::books::statement::{Booking, MeteredEpoch};
-
-use super::super::{Failure, text};
-use crate::cli::support::sealing::EpochList;
+use terminal::text;
 
 /// Requests at once.
 const AT_ONCE: usize = 8;
@@ -33,7 +33,7 @@ const VALUES: usize = 10_000;
 type Cell = (u64, usize);
 
 /// Reads the ledger for one window.
-pub(super) struct Lookup<'a> {
+pub struct Lookup<'a> {
     client: &'a Client,
     window: &'a Window,
     /// The places of the window's meters.
@@ -43,15 +43,15 @@ pub(super) struct Lookup<'a> {
     /// The epochs in which anything is booked.
     used: BTreeSet<u64>,
     /// Those of them that need no new seal.
-    pub(super) up_to_date: BTreeSet<u64>,
+    pub up_to_date: BTreeSet<u64>,
     /// Those of them that have been sealed.
-    pub(super) sealed: BTreeSet<u64>,
+    pub sealed: BTreeSet<u64>,
     /// By meter: the newest epoch with a statement, up to the last that the window has of it.
     newest: Vec<Option<u64>>,
 }
 
 /// Splits a window's entries into runs of whole epochs that are read together.
-pub(super) fn batches(mut entries: &[Entry]) -> impl Iterator<Item = &[Entry]> {
+pub fn batches(mut entries: &[Entry]) -> impl Iterator<Item = &[Entry]> {
     std::iter::from_fn(move || {
         let mut length = 0;
         for epoch in entries
@@ -68,7 +68,8 @@ pub(super) fn batches(mut entries: &[Entry]) -> impl Iterator<Item = &[Entry]> {
 }
 
 impl<'a> Lookup<'a> {
-    pub(super) async fn new(client: &'a Client, window: &'a Window) -> Result<Self, Failure> {
+    /// Finds out which of the window's epochs and meters have statements.
+    pub async fn new(client: &'a Client, window: &'a Window) -> Result<Self, Failure> {
         let epochs = window.entries.chunk_by(|one, other| one.epoch == other.epoch);
         let list = EpochList::read(client, &Vec::from_iter(epochs.map(|entries| entries[0].epoch))).await?;
         let mut lookup = Self {
@@ -98,7 +99,7 @@ impl<'a> Lookup<'a> {
     }
 
     /// The totals for one of the [`batches`]. Cells without any may be missing.
-    pub(super) async fn totals(&self, entries: &[Entry]) -> Result<BTreeMap<Cell, Stored>, Failure> {
+    pub async fn totals(&self, entries: &[Entry]) -> Result<BTreeMap<Cell, Stored>, Failure> {
         let wanted = entries.iter().filter(|entry| self.may_be_known(entry));
         let mut groups = BTreeMap::<usize, Vec<Cell>>::new();
         for entry in wanted {
@@ -175,7 +176,7 @@ impl<'a> Lookup<'a> {
     }
 
     /// What one meter has in any epoch, according to its own journal.
-    pub(super) async fn read_journal(&self, id: &str, epoch: u64) -> Result<Stored, Failure> {
+    pub async fn read_journal(&self, id: &str, epoch: u64) -> Result<Stored, Failure> {
         let journal = self.ask(&Journal::new(id, epoch)).await?;
         let mut totals = Stored::default();
         for statement in journal.into_iter().flat_map(|journal| journal.statements) {
@@ -190,7 +191,7 @@ impl<'a> Lookup<'a> {
     }
 
     /// Whether the ledger has a register reading of a meter.
-    pub(super) async fn has_reading(&self, id: &str) -> Result<bool, Failure> {
+    pub(crate) async fn has_reading(&self, id: &str) -> Result<bool, Failure> {
         Ok(self.ask(&LastReading::new(id)).await?.flatten().is_some())
     }
 
@@ -241,7 +242,7 @@ fn metered_by(statement: &Booking) -> Option<Cow<'_, str>> {
 }
 
 /// The meters that nobody has set up. Each takes a request.
-pub(super) async fn new_meters<'m>(
+pub async fn new_meters<'m>(
     client: &Client,
     meters: impl Iterator<Item = &'m str>,
 ) -> Result<Vec<&'m str>, Failure> {
@@ -260,10 +261,7 @@ pub(super) async fn new_meters<'m>(
 
 /// Names the meters that nobody has set up. An exchanged meter often has a new id, and its values then reach
 /// no contract.
-pub(super) async fn note_new_meters(
-    client: &Client,
-    meters: impl Iterator<Item = &str>,
-) -> Result<(), Failure> {
+pub async fn note_new_meters(client: &Client, meters: impl Iterator<Item = &str>) -> Result<(), Failure> {
     const CHECKED: usize = 2_000;
     const NAMED: usize = 10;
     let new = new_meters(client, meters.take(CHECKED)).await?;

@@ -3,10 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use calls::poll::Poll;
+use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
-
-use super::super::Failure;
-use crate::cli::support::poll::Poll;
 
 /// The number of sealed but unarchived values above which the import pauses, to limit the nodes' memory.
 const MAX_VALUES: u64 = 200_000;
@@ -18,7 +17,7 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Tracks the epochs that are sealed but not yet archived.
 #[derive(Debug, Default)]
-pub(super) struct Pace {
+pub(crate) struct Pace {
     /// The number of values in each such epoch, oldest first.
     waiting: VecDeque<u64>,
     /// Their sum.
@@ -32,7 +31,7 @@ pub(super) struct Pace {
 
 impl Pace {
     /// Counts an epoch that was sealed, and waits until there is room for more.
-    pub(super) async fn sealed(&mut self, client: &Client, values: u64) -> Result<(), Failure> {
+    pub(crate) async fn sealed(&mut self, client: &Client, values: u64) -> Result<(), Failure> {
         self.waiting.push_back(values);
         self.values += values;
         self.since_look += values;

@@ -4,27 +4,26 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
+use causes::Failure;
 use meters::{Draft, Layout, Report, Value};
 use terminal::progress::Progress;
-
-use super::super::Failure;
 
 const MEGABYTE: u64 = 1_000_000;
 /// The total file size from which progress is shown.
 const LARGE: u64 = 20 * MEGABYTE;
 
 /// Tracks the progress of reading a set of files.
-pub(super) struct Reading(Option<Progress>);
+pub(crate) struct Reading(Option<Progress>);
 
 impl Reading {
-    pub(super) fn of(files: &[PathBuf]) -> Self {
+    pub(crate) fn of(files: &[PathBuf]) -> Self {
         let sizes = files.iter().filter_map(|path| std::fs::metadata(path).ok());
         let bytes: u64 = sizes.map(|file| file.len()).sum();
         Self((bytes >= LARGE).then(|| Progress::new("MB read", bytes / MEGABYTE)))
     }
 
     /// Reads a file.
-    pub(super) fn read(
+    pub(crate) fn read(
         &self,
         path: &Path,
         layout: &Layout,
@@ -44,17 +43,18 @@ impl Reading {
             .map_err(failed)
     }
 
-    pub(super) fn finish(&self) {
+    pub(crate) fn finish(&self) {
         self.0.iter().for_each(Progress::finish);
     }
 }
 
 /// Reads a file without a progress display.
-pub(super) fn read(path: &Path, layout: &Layout, sink: &mut dyn FnMut(Value)) -> Result<Report, Failure> {
+pub fn read(path: &Path, layout: &Layout, sink: &mut dyn FnMut(Value)) -> Result<Report, Failure> {
     Reading(None).read(path, layout, sink)
 }
 
-pub(super) fn name(path: &Path) -> String {
+/// A file's name without its folder.
+pub fn name(path: &Path) -> String {
     path.file_name()
         .unwrap_or_default()
         .to_string_lossy()

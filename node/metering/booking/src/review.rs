@@ -16,7 +16,7 @@ const PHASES: u64 = 3;
 const QUARTERS_OF_AN_HOUR: u64 = 4;
 
 /// Collects warnings while the files are read.
-pub(super) struct Review {
+pub struct Review {
     fuse: u32,
     /// The first values that are too large.
     spikes: Vec<Value>,
@@ -26,7 +26,7 @@ pub(super) struct Review {
     /// By meter: from the first epoch of the files that have it to their last.
     spans: BTreeMap<String, Range<u64>>,
     /// Whether two files may have values of the same meter and epoch.
-    pub(super) may_overlap: bool,
+    pub may_overlap: bool,
     /// For each meter that is named after a file: the first such file, and one of the same name in another
     /// folder.
     named_after: BTreeMap<String, (PathBuf, Option<PathBuf>)>,
@@ -38,7 +38,7 @@ fn max_wh(fuse: u32) -> u64 {
 }
 
 impl Review {
-    pub(super) fn new(fuse: u32) -> Self {
+    pub(crate) fn new(fuse: u32) -> Self {
         Self {
             fuse,
             spikes: Vec::new(),
@@ -51,7 +51,7 @@ impl Review {
         }
     }
 
-    pub(super) fn look(&mut self, value: &Value) {
+    pub(crate) fn look(&mut self, value: &Value) {
         if value.drawn.unsigned_abs() > max_wh(self.fuse) {
             self.too_large += 1;
             if self.spikes.len() < NAMED {
@@ -61,7 +61,7 @@ impl Review {
     }
 
     /// Records the summary of a file that has been read.
-    pub(super) fn take(&mut self, path: &Path, summary: &Report) {
+    pub fn take(&mut self, path: &Path, summary: &Report) {
         let time = summary.covered.time();
         for meter in summary.covered.meters() {
             let widen = |span: &mut Range<u64>| {
@@ -88,22 +88,22 @@ impl Review {
     }
 
     /// The meters of all files.
-    pub(super) fn meters(&self) -> impl Iterator<Item = &str> {
+    pub fn meters(&self) -> impl Iterator<Item = &str> {
         self.spans.keys().map(String::as_str)
     }
 
     /// The time zone of the first file that has one.
-    pub(super) fn zone(&self) -> &str {
+    pub fn zone(&self) -> &str {
         self.zone.as_deref().unwrap_or("UTC")
     }
 
     /// The clock of that zone.
-    pub(super) fn clock(&self) -> Clock {
+    pub fn clock(&self) -> Clock {
         Clock::of(self.zone.as_deref())
     }
 
     /// A line for each meter with gaps. `expected` gives the epochs in which a meter should have values.
-    pub(super) fn gaps(&self, expected: impl Fn(&str) -> Vec<Range<u64>>) -> Vec<String> {
+    pub fn gaps(&self, expected: impl Fn(&str) -> Vec<Range<u64>>) -> Vec<String> {
         let clock = self.clock();
         let time = self.covered.time();
         let gaps = self.covered.meters().flat_map(|meter| {
@@ -125,7 +125,7 @@ impl Review {
     }
 
     /// The other warnings, a line each.
-    pub(super) fn lines(&self) -> Vec<String> {
+    pub fn lines(&self) -> Vec<String> {
         let clock = self.clock();
         let mut lines = Vec::new();
         let namesakes = self.named_after.iter().filter_map(|(meter, (first, other))| {

@@ -8,30 +8,30 @@ use std::fmt;
 use std::mem::take;
 use std::ops::RangeInclusive;
 
+use ::causes::Failure;
+use calls::seal_right;
+use calls::sealing::EpochList;
 use gridseal_client::Client;
 use import::{Adjoining, Change, Counts, Entry, Findings, Overruled, Planner, Shares, Stored, Window};
 use protocol::request::cluster::Status;
 use serde_json::json;
 use terminal::progress::Progress;
-use terminal::thousands;
+use terminal::{causes, text, thousands};
 
-use super::advice::{self, LateMeters};
-use super::approval::Remainder;
-use super::conflicts::ConflictOptions;
-use super::figures::Energy;
-use super::lookup::{Lookup, batches};
-use super::sending::Sender;
-use super::sources::Sources;
-use super::{EPOCH_MS, wording};
-use crate::cli::support::seal_right;
-use crate::cli::support::sealing::EpochList;
-use crate::cli::{Failure, causes, text};
+use crate::advice::{self, LateMeters};
+use crate::approval::Remainder;
+use crate::consent::Consent;
+use crate::energy::Energy;
+use crate::lookup::{Lookup, batches};
+use crate::sending::Sender;
+use crate::sources::Sources;
+use crate::{EPOCH_MS, wording};
 
 const NOTHING_BOOKED: &str = "nothing was booked";
 
 /// The numbers of imported values by outcome.
 #[derive(Debug)]
-pub(super) struct Booked {
+pub struct Booked {
     /// Values that were new or changed.
     booked: u64,
     /// Those of them that had another value before.
@@ -39,7 +39,8 @@ pub(super) struct Booked {
     known: u64,
     /// Left out, so that no estimate replaces a measured value.
     ignored: u64,
-    pub(super) late: u64,
+    /// Values that fell in epochs that were sealed already.
+    pub late: u64,
     sealed: u64,
     /// The names of the causes that were found and accepted.
     accepted: BTreeSet<String>,
@@ -47,7 +48,7 @@ pub(super) struct Booked {
 
 impl Booked {
     /// How to get late values into the bills. `counts` has the number of imported values by epoch.
-    pub(super) async fn sealing_advice(&self, client: &Client, counts: &Counts) -> Option<String> {
+    pub async fn sealing_advice(&self, client: &Client, counts: &Counts) -> Option<String> {
         if self.late == 0 || self.sealed > 0 {
             return None;
         }
@@ -60,7 +61,8 @@ impl Booked {
         ))
     }
 
-    pub(super) fn json(&self, estimated: u64) -> serde_json::Value {
+    /// The summary for `--json`.
+    pub fn json(&self, estimated: u64) -> serde_json::Value {
         let Self {
             booked,
             corrected,
@@ -108,12 +110,17 @@ impl fmt::Display for Booked {
 }
 
 /// The files of one command on their way into a cluster.
-pub(super) struct Booking<'a> {
-    pub(super) client: &'a Client,
-    pub(super) sources: &'a Sources<'a>,
-    pub(super) counts: &'a Counts,
-    pub(super) options: &'a ConflictOptions,
-    pub(super) json: bool,
+pub struct Booking<'a> {
+    /// A client of the cluster.
+    pub client: &'a Client,
+    /// The files.
+    pub sources: &'a Sources<'a>,
+    /// The number of their values in each epoch.
+    pub counts: &'a Counts,
+    /// What they may replace.
+    pub consent: &'a Consent,
+    /// Whether causes are also printed as JSON.
+    pub json: bool,
 }
 
 /// What planning has found so far.
@@ -125,7 +132,7 @@ struct Planning<'a> {
 
 impl<'a> Booking<'a> {
     /// Books the files' values, one range of epochs after the other.
-    pub(super) async fn run(&self, seal: bool) -> Result<Booked, Failure> {
+    pub async fn run(&self, seal: bool) -> Result<Booked, Failure> {
         let Booking { client, sources, .. } = *self;
         let ranges = import::ranges(self.counts);
         let mut values_left = self.counts.values().sum();
@@ -238,12 +245,12 @@ impl<'a> Booking<'a> {
                     .await?;
             }
         }
-        if !self.options.override_readings {
+        if !self.consent.override_readings {
             self.check_shares(&shares, lookup).await?;
         }
 
         let accepted =
-            self.options
+            self.consent
                 .decide(ahead.planner.findings, self.sources, NOTHING_BOOKED, self.json)?;
         causes::note_accepted(&accepted);
         Ok((changes, accepted.into_iter().map(|report| report.name).collect()))
@@ -261,7 +268,7 @@ impl<'a> Booking<'a> {
         let changes = self.plan(lookup, window, planning, None, &undone).await?;
 
         let findings = take(&mut planning.planner.findings);
-        let accepted = self.options.decide(findings, self.sources, &undone, self.json)?;
+        let accepted = self.consent.decide(findings, self.sources, &undone, self.json)?;
         Ok((changes, accepted.into_iter().map(|report| report.name).collect()))
     }
 

@@ -7,6 +7,10 @@
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
+use calls::idempotency::random_key;
+use calls::sealing::{seal_changed_caps, seal_epochs};
+use calls::totals;
+use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
 use import::{Change, Entry, Window};
 use protocol::Call as _;
@@ -14,32 +18,30 @@ use protocol::request::balancing::{SetSettlement, SetSettlements};
 use protocol::response::books::write::{Pending, SetMany};
 use terminal::progress::Progress;
 
-use super::super::support::client::random_key;
-use super::super::support::sealing::{seal_changed_caps, seal_epochs};
-use super::super::{Failure, totals};
-use super::approval::Waiting;
-use super::pace::Pace;
+use crate::approval::Waiting;
+use crate::pace::Pace;
 
 /// Epochs that are booked and sealed together, unless they have more than [`totals::BATCH`] values.
 const GROUP: usize = 64;
 
 /// Sends the windows of one import.
-pub(super) struct Sender<'a> {
+pub struct Sender<'a> {
     client: &'a Client,
     /// The node to try first: the leader saves a round trip.
     node: usize,
     progress: &'a Progress,
     pace: Pace,
     /// Values that arrived after a seal.
-    pub(super) late: u64,
+    pub(crate) late: u64,
     /// Epochs in which anything was sealed.
-    pub(super) sealed: u64,
+    pub sealed: u64,
     /// The batch at which it stopped for lack of consent.
-    pub(super) waiting: OnceLock<Waiting>,
+    pub waiting: OnceLock<Waiting>,
 }
 
 impl<'a> Sender<'a> {
-    pub(super) async fn new(client: &'a Client, progress: &'a Progress) -> Self {
+    /// Looks for the leader. Each value that is sent or known counts as progress.
+    pub async fn new(client: &'a Client, progress: &'a Progress) -> Self {
         Self {
             client,
             node: client.leader().await.unwrap_or(0),
@@ -52,14 +54,14 @@ impl<'a> Sender<'a> {
     }
 
     /// Books the changes and seals nothing.
-    pub(super) async fn book(&mut self, window: &Window, changes: &[Change<'_>]) -> Result<(), Failure> {
+    pub async fn book(&mut self, window: &Window, changes: &[Change<'_>]) -> Result<(), Failure> {
         self.late += self.book_part(window, window.entries.len(), changes).await?;
         Ok(())
     }
 
     /// Books the changes and seals all epochs of the window, except those that are `up_to_date` and get no
     /// change.
-    pub(super) async fn book_and_seal(
+    pub async fn book_and_seal(
         &mut self,
         window: &Window,
         mut changes: &[Change<'_>],
@@ -98,7 +100,7 @@ impl<'a> Sender<'a> {
     }
 
     /// Seals the later epochs whose lifetime caps the seals so far have changed.
-    pub(super) async fn seal_changed_caps(&mut self) -> Result<(), Failure> {
+    pub async fn seal_changed_caps(&mut self) -> Result<(), Failure> {
         self.sealed += seal_changed_caps(self.client, self.node).await? as u64;
         Ok(())
     }

@@ -2,31 +2,28 @@
 
 use std::ops::RangeInclusive;
 
+use causes::Failure;
 use import::{Files, Overruled, Window};
 use meters::{Clock, Layout};
 
-use super::reading::read;
-use super::wording;
-use crate::cli::Failure;
+use crate::reading::read;
+use crate::wording;
 
 /// The files of one command, and how they are read.
-pub(super) struct Sources<'a> {
-    pub(super) files: Files<'a>,
+pub struct Sources<'a> {
+    /// Their paths, and the rules for merging them.
+    pub files: Files<'a>,
     /// One for each path.
-    pub(super) layouts: &'a [Layout],
+    pub layouts: &'a [Layout],
     /// The clock by which messages name times.
-    pub(super) clock: Clock,
+    pub clock: Clock,
     /// Whether two files may have values of the same meter and epoch.
-    pub(super) may_overlap: bool,
+    pub may_overlap: bool,
 }
 
 impl Sources<'_> {
     /// The values of these epochs.
-    pub(super) fn load(
-        &self,
-        epochs: &RangeInclusive<u64>,
-        overruled: &mut Overruled,
-    ) -> Result<Window, Failure> {
+    pub fn load(&self, epochs: &RangeInclusive<u64>, overruled: &mut Overruled) -> Result<Window, Failure> {
         let paths = self.files.paths;
         let mut window = self
             .files

@@ -3,45 +3,39 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use clap::Args;
+use causes::Failure;
 use import::Counts;
 use meters::{CounterEnds, Layout, Report, Seams, Value};
+use terminal::text;
 
-use super::super::{Failure, text};
-use super::conflicts::ConflictOptions;
-use super::layout;
-use super::reading::{Reading, name};
-use super::review::Review;
-
-// The options of both `import` and `community import`.
-#[derive(Debug, Args)]
-pub(super) struct Settings {
-    /// Skip invalid rows instead of refusing the file.
-    #[arg(long)]
-    skip_bad: bool,
-    /// Warn of values above the capacity of a three-phase connection with this fuse. They are still booked.
-    #[arg(long, value_name = "AMPERES", default_value_t = 63, value_parser = clap::value_parser!(u32).range(1..))]
-    fuse: u32,
-    #[command(flatten)]
-    pub(super) conflicts: ConflictOptions,
-    #[command(flatten, next_help_heading = "File layout")]
-    pub(super) layout: layout::Layout,
-}
+use crate::reading::{Reading, name};
+use crate::review::Review;
 
 /// What the files have.
-pub(super) struct Survey<T> {
-    pub(super) counts: Counts,
-    pub(super) estimated: u64,
-    pub(super) review: Review,
+pub struct Survey<T> {
+    /// The number of wanted values in each epoch.
+    pub counts: Counts,
+    /// How many of them are estimates.
+    pub estimated: u64,
+    /// Their gaps and spikes.
+    pub review: Review,
     /// What the caller has noted about the values.
-    pub(super) seen: T,
+    pub seen: T,
 }
 
-impl Settings {
+/// How strictly the files are read.
+pub struct Surveyor {
+    /// Whether invalid rows are skipped, instead of refusing their file.
+    pub skip_bad: bool,
+    /// The fuse in amperes, above whose capacity a value gets a warning.
+    pub fuse: u32,
+}
+
+impl Surveyor {
     /// Reads and describes each file, and counts the values that are wanted. Afterwards, the layouts know how
     /// each file's counters continue in the others. That may take a second pass, so the caller keeps its
     /// notes in a state that begins as `unseen`.
-    pub(super) fn survey<T>(
+    pub fn survey<T>(
         &self,
         paths: &[PathBuf],
         layouts: &mut [Layout],
@@ -132,7 +126,8 @@ impl Settings {
     }
 }
 
-pub(super) fn no_values(paths: &[PathBuf]) -> Failure {
+/// The failure if the files have nothing to book.
+pub fn no_values(paths: &[PathBuf]) -> Failure {
     let files = if paths.len() == 1 {
         "this file has"
     } else {

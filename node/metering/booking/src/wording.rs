@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use ::causes::{Command, Remedy, Report, printed};
+use causes::{Command, Failure, Remedy, Report, printed};
 use formatting::{abridged_list, plural};
 use import::{
     Cause, Extent, LabelFate, Namesakes, Overruled, PartialChange, Precedence, Question, Reversal, Source,
@@ -14,15 +14,13 @@ use meters::overlap::Fate;
 use protocol::id_text::quoted_id;
 use terminal::thousands;
 
-use crate::cli::Failure;
-
 /// The number of labels whose fates are named one by one.
 const MAX_LABELS: usize = 20;
 /// The number of meters that a cause's message names.
 const MAX_METERS: usize = 5;
 
 /// `is_listed` says whether the files are those of a community's `files`.
-pub(super) fn report(cause: &Cause, clock: &Clock, is_listed: bool) -> Report {
+pub(crate) fn report(cause: &Cause, clock: &Clock, is_listed: bool) -> Report {
     match cause {
         Cause::UndoneCorrection {
             meter,
@@ -150,7 +148,8 @@ fn correct_again(meter: &str, reversals: &[Reversal]) -> Remedy {
     remedy
 }
 
-pub(super) fn values(count: u64) -> String {
+/// A number of values, with the noun.
+pub fn values(count: u64) -> String {
     format!("{} value{}", thousands(count.into()), plural(count))
 }
 
@@ -167,7 +166,7 @@ fn period(extent: &Extent, clock: &Clock) -> String {
 }
 
 /// What a meter has, and what the user can do about it.
-pub(super) fn question(question: &Question) -> (String, String) {
+pub(crate) fn question(question: &Question) -> (String, String) {
     match question {
         Question::OtherDirection { label, drawn } => {
             let direction = if *drawn > 0 { "drawn" } else { "fed in" };
@@ -207,7 +206,7 @@ pub(super) fn question(question: &Question) -> (String, String) {
 }
 
 /// Refuses a change that adjoins a share in the epoch `next`. `undone` says what is left unbooked.
-pub(super) fn partial_change(change: &PartialChange, next: u64, clock: &Clock, undone: &str) -> Failure {
+pub(crate) fn partial_change(change: &PartialChange, next: u64, clock: &Clock, undone: &str) -> Failure {
     let [from, until, next] = [change.epochs.start, change.epochs.end, next].map(|epoch| clock.moment(epoch));
     let consequence = if change.excess_wh > 0 {
         "be billed twice"
@@ -223,7 +222,7 @@ pub(super) fn partial_change(change: &PartialChange, next: u64, clock: &Clock, u
     ))
 }
 
-pub(super) fn namesakes(namesakes: &Namesakes, clock: &Clock) -> Failure {
+pub(crate) fn namesakes(namesakes: &Namesakes, clock: &Clock) -> Failure {
     let [earlier, later] = namesakes.files.each_ref().map(|path| path.display());
     Failure::Usage(format!(
         "{earlier} and {later} differ: both are read as meter {}, with other values at {}; nothing was booked. If they are of two \
@@ -234,7 +233,7 @@ pub(super) fn namesakes(namesakes: &Namesakes, clock: &Clock) -> Failure {
 }
 
 /// A line for each file that overruled another.
-pub(super) fn overruled(overruled: &Overruled, paths: &[PathBuf]) -> Vec<String> {
+pub fn overruled(overruled: &Overruled, paths: &[PathBuf]) -> Vec<String> {
     let mut lines = Vec::new();
     for ((files, precedence), count) in overruled {
         let [loser, winner] = files.map(|place| paths[place].display());
@@ -252,7 +251,7 @@ pub(super) fn overruled(overruled: &Overruled, paths: &[PathBuf]) -> Vec<String>
 }
 
 /// What happens to the values under other labels, a line for each label.
-pub(super) fn fates(fates: &BTreeMap<(Fate, Arc<str>), LabelFate>) -> Vec<String> {
+pub(crate) fn fates(fates: &BTreeMap<(Fate, Arc<str>), LabelFate>) -> Vec<String> {
     let mut lines = Vec::new();
     for ((fate, label), sum) in fates.iter().take(MAX_LABELS) {
         let outcome = match fate {

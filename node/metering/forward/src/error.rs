@@ -39,3 +39,14 @@ impl Error {
         move |error| Error::Io(what.to_string(), error)
     }
 }
+
+impl From<Error> for causes::Failure {
+    fn from(error: Error) -> Self {
+        match error {
+            Error::Cluster(error) => error.into(),
+            Error::Reversed(message) => Self::Usage(message.printed()),
+            Error::Unsaved(_) => Self::Broken(error.to_string()),
+            _ => Self::Usage(error.to_string()),
+        }
+    }
+}

@@ -1,5 +1,6 @@
 //! Compares the signed seals with the study.
 
+use causes::Failure;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gridseal_client::Client;
 use ledger::query::certificate::{self, Proof, VerifyError};
@@ -7,8 +8,7 @@ use ledger::{ClusterId, NodeId, PublicKey};
 use protocol::request::balancing;
 use study::{Group, Seals};
 
-use super::super::super::Failure;
-use super::super::super::verify::results::figures;
+use crate::results::figures;
 
 /// The maximum number of concurrent requests.
 const AT_ONCE: usize = 8;
@@ -19,18 +19,19 @@ const TRIES: usize = 10;
 
 /// The result of the comparison so far.
 #[derive(Default)]
-pub(super) struct Compared {
-    pub(super) count: u64,
-    pub(super) different: u64,
+pub struct Compared {
+    /// The number of quantities that were compared.
+    pub count: u64,
+    pub(crate) different: u64,
     /// Descriptions of the first few differences.
-    pub(super) differences: Vec<String>,
+    pub(crate) differences: Vec<String>,
     /// The cluster that signed the seals.
-    pub(super) cluster: Option<ClusterId>,
+    pub cluster: Option<ClusterId>,
 }
 
 impl Compared {
     /// Compares a quarter-hour's seals with the study, and returns their proofs, a line each.
-    pub(super) async fn add(
+    pub async fn add(
         &mut self,
         client: &Client,
         group: &Group<'_>,
@@ -54,7 +55,7 @@ impl Compared {
 }
 
 /// Fetches and verifies the proof of an asset's newest seal. Returns it both as a line of JSON and parsed.
-pub(super) async fn proof(client: &Client, asset: &str, epoch: u64) -> Result<(String, Proof), Failure> {
+pub(crate) async fn proof(client: &Client, asset: &str, epoch: u64) -> Result<(String, Proof), Failure> {
     let request = balancing::Proof::new(asset, epoch);
     let mut tries = 0;
     loop {

@@ -2,6 +2,8 @@
 //!
 //! The study supplies the parameters of each write as JSON, which its replays also export.
 
+use calls::{idempotency, sealing, totals};
+use causes::Failure;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gridseal_client::{ApiRequest, Client};
 use protocol::Call;
@@ -11,14 +13,11 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use study::{Group, ManifestEntry};
 
-use super::super::super::support::{client, sealing};
-use super::super::super::{Failure, totals};
-
 /// The maximum number of firm contracts that are sent concurrently.
 const AT_ONCE: usize = 16;
 
 /// Creates the assets and standing contracts that are missing, and returns the ages of the agreements.
-pub(super) async fn open(client: &Client, group: &Group<'_>) -> Result<Vec<u64>, Failure> {
+pub async fn open(client: &Client, group: &Group<'_>) -> Result<Vec<u64>, Failure> {
     for asset in group.assets() {
         ensure_asset(client, &asset).await?;
     }
@@ -35,7 +34,7 @@ pub(super) async fn open(client: &Client, group: &Group<'_>) -> Result<Vec<u64>,
 }
 
 /// Books a quarter-hour, and seals it.
-pub(super) async fn book(client: &Client, group: &Group<'_>, epoch: u64) -> Result<(), Failure> {
+pub(crate) async fn book(client: &Client, group: &Group<'_>, epoch: u64) -> Result<(), Failure> {
     let deliveries = stream::iter(group.firm_deliveries(epoch)).map(|contract| deliver(client, contract));
     deliveries.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
     for rows in group.totals(epoch).chunks(totals::BATCH) {
@@ -47,7 +46,7 @@ pub(super) async fn book(client: &Client, group: &Group<'_>, epoch: u64) -> Resu
 /// Adds a firm contract. One that exists is from an earlier run; the seal will show whether its energy is
 /// right.
 async fn deliver(client: &Client, contract: Value) -> Result<(), Failure> {
-    let ask = ApiRequest::once(contract::Add::NAME, &contract, client::random_key()?);
+    let ask = ApiRequest::once(contract::Add::NAME, &contract, idempotency::random_key()?);
     let answer = client.call(0, &ask).await?;
     if answer.code() != "contract_exists" {
         answer.done(&ask.action)?;
@@ -56,7 +55,7 @@ async fn deliver(client: &Client, contract: Value) -> Result<(), Failure> {
 }
 
 /// Seals the asset whose id contains the manifest's digest.
-pub(super) async fn enter(client: &Client, entry: &ManifestEntry) -> Result<(), Failure> {
+pub(crate) async fn enter(client: &Client, entry: &ManifestEntry) -> Result<(), Failure> {
     let [asset, total] = entry.bookings();
     let (id, epoch) = entry.seal();
     ensure_asset(client, &asset).await?;
@@ -65,12 +64,12 @@ pub(super) async fn enter(client: &Client, entry: &ManifestEntry) -> Result<(), 
 }
 
 async fn seal(client: &Client, epoch: u64, under: &str) -> Result<(), Failure> {
-    let result = sealing::seal_one(client, 0, epoch, Some(under), &client::random_key()?).await?;
+    let result = sealing::seal_one(client, 0, epoch, Some(under), &idempotency::random_key()?).await?;
     sealing::require_complete(client, &result).await
 }
 
 async fn write<W: Call>(client: &Client, params: &Value) -> Result<W::Response, Failure> {
-    let request = ApiRequest::once(W::NAME, params, client::random_key()?);
+    let request = ApiRequest::once(W::NAME, params, idempotency::random_key()?);
     Ok(client.call(0, &request).await?.parse_done(W::NAME)?)
 }
 

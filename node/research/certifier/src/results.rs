@@ -5,18 +5,17 @@ use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 
 use books::verify::{TrustedKeys, seals};
+use causes::Failure;
 use ledger::model::seal::Seal;
 use ledger::query::consistency::History;
 use study::{InputsFound, Results, SealFigures, Seals};
 use terminal::thousands;
 
-use crate::cli::Failure;
-
 /// The file in a folder of results that has the proofs, one a line.
-pub(in crate::cli) const CERTIFICATES: &str = "certificates.ndjson";
+pub const CERTIFICATES: &str = "certificates.ndjson";
 
 /// Returns the figures of a seal that a study needs.
-pub(in crate::cli) fn figures(seal: &Seal) -> SealFigures {
+pub(crate) fn figures(seal: &Seal) -> SealFigures {
     let served = seal.contracts.iter();
     SealFigures {
         net: seal.energy_in.get() - seal.energy_out.get(),
@@ -34,14 +33,15 @@ pub(in crate::cli) fn figures(seal: &Seal) -> SealFigures {
 }
 
 /// Results that match their manifest.
-pub(super) struct Verdict {
-    pub(super) words: String,
+pub struct Verdict {
+    /// What is proved, and what is not.
+    pub words: String,
     /// Whether trusted keys certify them.
-    pub(super) is_certified: bool,
+    pub is_certified: bool,
 }
 
 /// Without `trusted` keys, everything is checked except who signed.
-pub(super) fn check(
+pub fn check(
     folder: &Path,
     inputs: Option<&Path>,
     trusted: Option<&TrustedKeys>,

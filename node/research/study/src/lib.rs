@@ -106,6 +106,12 @@ impl Error {
     }
 }
 
+impl From<Error> for causes::Failure {
+    fn from(error: Error) -> Self {
+        Self::Usage(error.to_string())
+    }
+}
+
 /// The example's file names and contents: a street of twenty houses, with a week of meter values.
 pub const EXAMPLE: [(&str, &str); 2] = [
     ("community.toml", include_str!("../example/community.toml")),

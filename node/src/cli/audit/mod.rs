@@ -1,15 +1,13 @@
 //! `gridseal audit`: replays a cluster's whole log from the genesis, and compares every certified block.
 
-pub(super) mod reader;
-
+use causes::Failure;
 use clap::Args;
 use serde_json::json;
+use server::audit::replay::Report;
 use terminal::outln;
 
-use self::reader::Source;
-use super::Failure;
 use super::support::client;
-use server::audit::replay::Report;
+use super::support::log_source::Source;
 
 /// Replay the whole log from the genesis on this machine, and compare every certified block with the result.
 ///

@@ -1,45 +1,28 @@
 //! `gridseal backup`: a consistent copy of a node's data, without stopping the node.
 
-mod repair;
+use std::path::PathBuf;
+use std::{fs, io};
 
-use std::collections::BTreeMap;
-use std::fs;
-use std::io;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::time::Duration;
-
-use ::causes::Command;
 use admin::backup::acknowledged::Acknowledged;
+use admin::backup::choice::{choose, cluster_text};
+use admin::backup::copy;
 use admin::backup::host_files::HostFiles;
+use admin::backup::repair::Repairer;
 use admin::backup::staging::{self, Staging};
+use admin::dial_out::Unelectable;
+use admin::disk_source::{self, Manifest};
+use admin::local_nodes;
+use causes::{Command, Failure, at};
 use clap::Args;
-use config::{Cluster, SHIPPED, identity};
-use ledger::{Genesis, NodeId};
-use protocol::response::node::certificate::named;
-use protocol::response::node::status::Status;
-use raft::FileDisk;
-use raft::offline::{self, Image};
+use config::identity;
+use ledger::NodeId;
 use serde_json::json;
-use terminal::{errln, outln};
-
-use self::repair::Repairer;
-use super::support::dial_out::Unelectable;
-use super::support::disk_source::Manifest;
-use super::support::local_nodes::{self, at};
-use super::support::poll::Poll;
-use super::support::{client, cluster_file, disk_source, fixed_settings};
-use super::{ClusterPaths, Failure};
 use server::base::seams::{Clock as _, SystemClock};
 use server::cluster::recovery;
+use terminal::{errln, outln};
 
-/// How long the node may take to have on its disk what the cluster had committed when the backup began.
-const CATCH_UP: Duration = Duration::from_secs(10);
-/// The pause between two copies of a disk that is behind. A node persists its commit index within this time.
-const PAUSE: Duration = Duration::from_millis(150);
-/// How often a backup asks for repairs. More than one round is needed only if the node takes a snapshot
-/// meanwhile.
-const MAX_REPAIR_ROUNDS: u32 = 3;
+use super::ClusterPaths;
+use super::support::{client, cluster_paths};
 
 /// Write a consistent copy of a node's ledger into a new directory. Run it on the node's machine; the node
 /// can keep running.
@@ -68,15 +51,19 @@ pub(super) struct Backup {
 
 impl Backup {
     pub(super) async fn run(mut self) -> Result<(), Failure> {
-        cluster_file::follow_up(&mut self.place);
-        let (cluster, file) = cluster_file::of(&self.place)?;
+        cluster_paths::follow_up(&mut self.place);
+        let (cluster, file) = cluster_paths::of(&self.place)?;
         let genesis = identity::load_genesis(&self.place.data)?;
         let lineage = identity::load_lineage(&self.place.data, &genesis)?;
         staging::check_target(&self.to)?;
         let running = local_nodes::running(&cluster, &genesis).await?;
-        let (node, disk) = self
-            .choose(&running, recovery::group_id(&genesis, &lineage))
-            .await?;
+        let (node, disk) = choose(
+            &self.place.data,
+            self.id,
+            &running,
+            recovery::group_id(&genesis, &lineage),
+        )
+        .await?;
         let goal = Acknowledged::find(&cluster, &self.place.data, &genesis, &lineage, &running).await;
         if let Err(why) = &goal {
             self.accept_stale(&format!("{why}, so node {node} may lack acknowledged writes"))?;
@@ -99,7 +86,7 @@ impl Backup {
             api: cluster.node(node).map(|member| member.api.as_str()),
             status: running.get(&node),
         };
-        let image = copy(&disk, &staging.path, goal, &repairer).await?;
+        let image = copy::up_to(&disk, &staging.path, goal, &repairer).await?;
         let missing = goal.and_then(|goal| goal.missing_from(&image));
         if let Some(missing) = &missing {
             self.accept_stale(&format!("node {node} is behind: {missing}"))?;
@@ -172,7 +159,7 @@ impl Backup {
             return;
         }
 
-        let restore = cluster_file::at_place(Command::new("recover").option("from", &to), &self.place);
+        let restore = cluster_paths::at_place(Command::new("recover").option("from", &to), &self.place);
         outln!("To restore it: {}", restore.printed());
     }
 
@@ -185,53 +172,6 @@ impl Backup {
         }
         errln!("Warning: {why}.");
         Ok(())
-    }
-
-    /// The node to copy, and its disk.
-    async fn choose(
-        &self,
-        running: &BTreeMap<NodeId, Status>,
-        group: [u8; 32],
-    ) -> Result<(NodeId, PathBuf), Failure> {
-        let mut best = None;
-        let mut unfit = Vec::new();
-        let mut disks = local_nodes::disks(&self.place.data);
-        disks.retain(|node, _| self.id.is_none_or(|id| id == *node));
-        for (node, disk) in disks {
-            let files = Arc::new(FileDisk::read_only(&disk));
-            let owner = offline::Owner::of(files.clone()).await.ok().flatten();
-            let rank = match running.get(&node) {
-                _ if owner.is_none_or(|owner| owner.group != group) => {
-                    Err("has no data of this cluster and generation".to_owned())
-                }
-                Some(status) if !status.alarms.is_empty() => {
-                    Err(format!("has raised an alarm: {}", json!(status.alarms)))
-                }
-                Some(status) => Ok((status.is_ready(), None, Some(status.committed))),
-                None => match Image::open(files).await {
-                    // Running nodes are ranked by their commit index, so the last entry counts only if all
-                    // nodes are stopped.
-                    Ok(image) => Ok((
-                        false,
-                        image.last().filter(|_| running.is_empty()),
-                        image.committed(),
-                    )),
-                    Err(error) => Err(format!("can't be read: {error}")),
-                },
-            };
-            match rank {
-                Ok(rank) => best = best.max(Some((rank, node, disk))),
-                Err(why) => unfit.push(format!("node {node} {why}")),
-            }
-        }
-        best.map(|(_, node, disk)| (node, disk)).ok_or_else(|| {
-            let which = self.id.map_or("any node".to_owned(), |id| format!("node {id}"));
-            at(&self.place.data)(if unfit.is_empty() {
-format!("has no data of {which}; run this on the node's machine, and name its data directory with --data")
-} else {
-unfit.join("; ")
-})
-        })
     }
 
     /// Adds the genesis, the time zone, the cluster file, the certificates and the manifest, and moves the
@@ -256,71 +196,5 @@ unfit.join("; ")
             staging.add(&staging.path.join(&file.name), file.text.as_bytes())?;
         }
         staging.publish(&format!("{:#}\n", json!(manifest)))
-    }
-}
-
-/// The text of the cluster file, unless it may be another cluster's, or a recovery with it would revoke some
-/// of the `voters`. `is_confirmed` means that its nodes, or all their disks, were found.
-fn cluster_text(
-    (cluster, file): (&Cluster, Option<&Path>),
-    genesis: &Genesis,
-    voters: &[NodeId],
-    is_confirmed: bool,
-) -> Result<Option<Vec<u8>>, Failure> {
-    let mut unlisted = voters.to_vec();
-    unlisted.retain(|node| cluster.node(*node).is_none());
-    let lack = (!unlisted.is_empty()).then(|| format!("the file lacks {}", named(&unlisted)));
-    let doubt = match (fixed_settings::contradiction(cluster, genesis).or(lack), file) {
-        (Some(why), _) => format!("{} doesn't describe this cluster: {why}", cluster.source),
-        (None, Some(file)) => return fs::read(file).map(Some).map_err(at(file)),
-        (None, None) if is_confirmed => return Ok(Some(SHIPPED.into())),
-        (None, None) => "there is no cluster.toml here, and nothing confirms the built-in one".to_owned(),
-    };
-    errln!(
-        "Warning: the backup gets no cluster file, because {doubt}. Name the right one with --cluster, or keep a copy of it."
-    );
-    Ok(None)
-}
-
-/// Copies the disk until the copy has all that was acknowledged, or the node has had its time to catch up.
-async fn copy(
-    disk: &Path,
-    to: &Path,
-    goal: Option<Acknowledged>,
-    repairer: &Repairer<'_>,
-) -> Result<Image, Failure> {
-    let mut poll = None;
-    loop {
-        let image = copy_once(disk, to, repairer).await?;
-        let may_catch_up =
-            matches!(goal, Some(goal @ Acknowledged::Committed(_)) if goal.missing_from(&image).is_some());
-        // The time limit starts after the first copy, which may be slow.
-        let poll = poll.get_or_insert_with(|| Poll::new(PAUSE, CATCH_UP));
-        if !may_catch_up || !poll.again().await {
-            return Ok(image);
-        }
-    }
-}
-
-/// Copies the disk, after having the node repair the archive files that turn out to be damaged.
-async fn copy_once(disk: &Path, to: &Path, repairer: &Repairer<'_>) -> Result<Image, Failure> {
-    let source = Arc::new(FileDisk::read_only(disk));
-    let target = Arc::new(FileDisk::new(to));
-    let mut rounds = 0;
-    loop {
-        let error = match recovery::back_up(source.clone(), target.clone()).await {
-            Ok(image) => return Ok(image),
-            Err(error) => error,
-        };
-
-        // If the search fails too, the copy's own error is the one to report.
-        let damaged = offline::damaged_attachments(source.clone(), target.clone()).await;
-        let damaged = damaged.unwrap_or_default();
-        if damaged.is_empty() || rounds == MAX_REPAIR_ROUNDS {
-            return Err(Failure::Usage(format!("can't copy {}: {error}", disk.display())));
-        }
-
-        repairer.repair(disk, &damaged).await?;
-        rounds += 1;
     }
 }

@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use causes::Failure;
 use gridseal_client::{ApiRequest, ApiResponse, Client, RawResponse};
 use protocol::request::balancing;
 use protocol::response::books::statement::Journal;
 use tokio::time::Instant;
 
-use super::super::Failure;
 use super::load::LoadResult;
 use super::payload::LABEL;
 use super::population::{Population, Side, Slice, mixed};

@@ -7,6 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use calls::idempotency::random_key;
+use calls::poll::Poll;
+use causes::Failure;
 use config::Cluster as File;
 use config::identity::host_certificate::{HostCertificate, https_files};
 use config::identity::{self, os_entropy};
@@ -17,13 +20,11 @@ use protocol::request::cluster;
 use protocol::response::node::status::Status;
 use raft::DiskWork;
 use serde_json::json;
+use server::base::seams::{Clock as _, SystemClock};
 use tokio::time::Instant;
 
-use super::super::Failure;
-use super::super::children::rotate_log;
-use super::super::up::{ready, recipes};
-use crate::cli::support::poll::Poll;
-use server::base::seams::{Clock as _, SystemClock};
+use crate::cli::children::rotate_log;
+use crate::cli::up::{ready, recipes};
 
 /// Nodes of the cluster.
 const NODES: u64 = 3;
@@ -132,7 +133,7 @@ impl Cluster {
         layout: &Layout,
         epoch_ms: u64,
     ) -> Result<Self, Failure> {
-        let name = format!("cluster-{}", super::super::call::random_key()?);
+        let name = format!("cluster-{}", random_key()?);
         let temp = TempDir(setup.dir.join(name));
         let broken = |error: std::io::Error| Failure::Broken(format!("{}: {error}", temp.0.display()));
         std::fs::create_dir_all(&temp.0).map_err(broken)?;

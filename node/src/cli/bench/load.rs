@@ -9,6 +9,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use calls::poll::Poll;
+use causes::Failure;
 use gridseal_client::stream::StreamClient;
 use gridseal_client::{ApiRequest, Client, RawResponse};
 use ledger::Settlement;
@@ -19,12 +21,10 @@ use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use super::super::Failure;
 use super::cluster::Cluster;
 use super::payload::{self, Encoder, Encoding};
 use super::population::{FIRST_EPOCH, Population, Slice};
 use super::throttle::Throttle;
-use crate::cli::support::poll::Poll;
 
 /// The pause before a retry.
 const PUSHED_BACK: Duration = Duration::from_millis(5);

@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
+use causes::Failure;
 use serde_json::{Value, json};
-
-use super::super::Failure;
 
 /// The machine and its state at the start.
 #[derive(Debug, Clone)]

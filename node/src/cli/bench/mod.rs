@@ -26,14 +26,15 @@ mod workload;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use causes::Failure;
 use clap::Args;
 use ledger::state::rules_version::NEWEST;
 use serde_json::{Value, json};
 use terminal::outln;
 
-use super::{Failure, call};
-use baseline::Baseline;
-use machine::Machine;
+use self::baseline::Baseline;
+use self::machine::Machine;
+use super::support::client;
 
 /// Load a fresh cluster of three nodes on this machine, verify the ledger, and print throughput and latency.
 ///
@@ -143,7 +144,7 @@ impl Bench {
             if !found.is_empty() {
                 all["experiments"] = Value::Object(found);
             }
-            return call::print(&all, false);
+            return client::print(&all, false);
         }
         if !rows.is_empty() {
             outln!("{}", report::render(&rows));

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use causes::Failure;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::asset::Get;
 use tokio::time::{Instant, sleep_until};
 
-use super::super::Failure;
 use super::latency::Latencies;
 
 const EVERY: Duration = Duration::from_millis(100);

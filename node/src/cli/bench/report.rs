@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use causes::Failure;
 use proofs::table;
 use serde_json::{Value, json};
 use terminal::thousands;
 
-use super::super::Failure;
 use super::check::Checked;
 use super::latency::Latencies;
 

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use calls::poll::Poll;
+use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::balancing::SealEpoch;
 use protocol::response::books::seal::EpochSealed;
@@ -11,11 +13,9 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::super::Failure;
 use super::cluster::metric_value;
 use super::latency::Latencies;
 use super::report::Seals;
-use crate::cli::support::poll::Poll;
 
 /// The pause between two polls for a certificate.
 const POLL: Duration = Duration::from_millis(20);

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::Failure;
 use futures::future::try_join_all;
 use gridseal_client::stream::StreamClient;
 use gridseal_client::{ApiRequest, Client};
@@ -11,7 +12,6 @@ use protocol::request::{asset, contract};
 use raft::DiskWork;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::super::Failure;
 use super::cluster::{Cluster, Setup};
 use super::latency::Latencies;
 use super::load::{Load, LoadResult, LoadSpec};

@@ -1,6 +1,7 @@
 //! Says why a bill can't be sent yet, and what the user can do about it.
 
-use ::causes::{Command, Message, Remedy, Report, message};
+use calls::{certificate, held, seal_right};
+use causes::{Command, Message, Remedy, Report, message};
 use gridseal_client::Client;
 use ledger::NodeId;
 use proofs::bill::{Bill, Proof, Unconfirmed};
@@ -10,10 +11,9 @@ use protocol::request::{audit, cluster};
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
 use serde::Serialize;
+use terminal::text;
 
 use super::{swapped_parties, wrong_direction};
-use crate::cli::support::{certificate, held, seal_right};
-use crate::cli::text;
 
 const SEND_VALUES: &str = "The market's fills also wait for meter values, so send those. For a meter that is gone, send 0, or repeat its last register reading with a later time";
 

@@ -1,8 +1,6 @@
 //! `gridseal bill`: fetches the proof of an asset's bill, computes the bill from it, and prints or saves it.
 
 mod advice;
-mod commands;
-mod fetch;
 mod sent;
 mod swapped_parties;
 mod wording;
@@ -11,25 +9,25 @@ mod wrong_direction;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ::causes::{Accepted, Cause as _, Report};
+use ::causes::{Accepted, Cause as _, Failure, Report};
 use books::bills::{self, NewBill, SaveOptions, Sent, SentError};
+use calls::bill::{Fetched, fetch};
+use calls::refusals;
 use clap::Args;
 use gridseal_client::Client;
 use jiff::tz::TimeZone;
 use ledger::Role;
 use proofs::bill::{Bill, Cause, Format, Invalid, Period, Proof, Since, Unconfirmed};
 use protocol::request::{balancing, cluster};
-use terminal::output;
+use terminal::{causes, output, text};
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
 
-pub(super) use self::commands::BillCommands;
-use self::fetch::{Fetched, fetch};
 use self::wording::Wording;
+use super::support::bill_commands::BillCommands;
 use super::support::client;
 use super::support::input_limit::LimitOption;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
-use super::{Failure, causes, refusals, text};
 
 /// How long a request is retried.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -150,7 +148,9 @@ impl Command {
                 gzip: self.gzip,
                 limit: self.limit.get(),
             };
-            for line in wording::saved(&bills::save(name, &proof, &bill, options)?) {
+            for line in
+                wording::saved(&bills::save(name, &proof, &bill, options).map_err(wording::not_saved)?)
+            {
                 text::note(&line);
             }
         }
@@ -174,7 +174,7 @@ impl Command {
     /// unchanged. That shows the saved bill.
     async fn repeat(&mut self, client: &Client, error: SentError) -> Result<(), Failure> {
         let SentError::BuiltOn { replaced, .. } = &error else {
-            return Err(error.into());
+            return Err(wording::among_sent(error));
         };
         let saved = bills::read_proof(replaced, self.limit.get())?;
         if let Ok(zone) = TimeZone::get(&saved.period.zone) {
@@ -182,12 +182,12 @@ impl Command {
         }
         self.period.resolve_last(&self.connection, TIMEOUT).await?;
         if self.draft || self.period.period(saved.genesis.epoch_ms)? != saved.period {
-            return Err(error.into());
+            return Err(wording::among_sent(error));
         }
 
         let (today, bill) = self.await_bill(client, None).await?;
         if !bill.is_final() || today.proof.has_changed_since(&saved).map_err(invalid)? {
-            return Err(error.into());
+            return Err(wording::among_sent(error));
         }
         text::note(&format!(
             "Kept {}, whose period is unchanged.",

@@ -3,15 +3,16 @@
 use std::path::Path;
 
 use books::bills::{self, Findings, Reconciliation, Sent, Source};
+use calls::bill::fetch;
+use calls::seal_right;
+use causes::Failure;
 use gridseal_client::Client;
 use proofs::bill::{Bill, Period, Proof};
+use terminal::text;
 
-use super::commands::NONE;
-use super::fetch::fetch;
 use super::wording::Wording;
 use super::{advice, invalid, request_for};
-use crate::cli::support::seal_right;
-use crate::cli::{Failure, text};
+use crate::cli::support::bill_commands::NONE;
 
 /// Where the sent bills are, given `--since` and `--out`.
 pub(super) fn source(since: Option<&Path>, out: Option<&Path>) -> Result<Option<Source>, Failure> {

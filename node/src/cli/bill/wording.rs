@@ -4,13 +4,12 @@ use std::path::Path;
 
 use books::bills::{self, Amounts, Cause, SaveError, Saved, SentError, Source};
 use books::files::folder_of;
-use causes::{Command, Remedy, Report};
+use causes::{Command, Failure, Remedy, Report};
 use formatting::{abridged_list, list, short_decimal};
 use proofs::bill::Period;
 use protocol::id_text::quoted_id;
 
-use super::commands::{BillCommands, NONE};
-use crate::cli::Failure;
+use crate::cli::support::bill_commands::{BillCommands, NONE};
 
 /// The number of counterparties that a message names.
 const MAX_NAMED: usize = 5;
@@ -114,7 +113,7 @@ impl Wording<'_> {
 
     pub(super) fn failure(&self, error: SentError) -> Failure {
         let SentError::Overlap { file, period } = &error else {
-            return error.into();
+            return among_sent(error);
         };
 
         let mut message = format!(
@@ -272,26 +271,24 @@ pub(super) fn saved(saved: &Saved) -> Vec<String> {
     lines
 }
 
-impl From<SaveError> for Failure {
-    fn from(error: SaveError) -> Failure {
-        Failure::Usage(match error {
-            SaveError::Exists(_) => format!(
-                "{error}. If you sent that bill, or an invoice from it, choose another --out. If you didn't, add --force"
-            ),
-            SaveError::File(_) => error.to_string(),
-        })
-    }
+/// Why a bill wasn't saved.
+pub(super) fn not_saved(error: SaveError) -> Failure {
+    Failure::Usage(match error {
+        SaveError::Exists(_) => format!(
+            "{error}. If you sent that bill, or an invoice from it, choose another --out. If you didn't, add --force"
+        ),
+        SaveError::File(_) => error.to_string(),
+    })
 }
 
-impl From<SentError> for Failure {
-    fn from(error: SentError) -> Failure {
-        Failure::Usage(match error {
-            SentError::BuiltOn { .. } => {
-                format!(
-                    "--out: {error}. To bill what has changed since, choose another --out, and give --since their folder"
-                )
-            }
-            SentError::File(_) | SentError::Overlap { .. } => format!("among the sent bills, {error}"),
-        })
-    }
+/// Why the sent bills allow no new one.
+pub(super) fn among_sent(error: SentError) -> Failure {
+    Failure::Usage(match error {
+        SentError::BuiltOn { .. } => {
+            format!(
+                "--out: {error}. To bill what has changed since, choose another --out, and give --since their folder"
+            )
+        }
+        SentError::File(_) | SentError::Overlap { .. } => format!("among the sent bills, {error}"),
+    })
 }

@@ -6,7 +6,13 @@ mod wording;
 use std::iter::once;
 use std::time::Duration;
 
+use booking::lookup::{Lookup, new_meters};
+use calls::epoch_clock::EpochClock;
+use calls::wait_notice::noting_missing_leader;
+use calls::{idempotency, refusals, seal_right, sealing};
+use causes::Failure;
 use clap::{ArgGroup, Args};
+use formatting::quantity;
 use gridseal_client::{ApiRequest, Client};
 use import::Window;
 use import::single_value::{Plan, Value};
@@ -18,17 +24,12 @@ use protocol::request::balancing::{SetSettlement, SetSettlements};
 use protocol::request::cluster;
 use protocol::request::metering::LastReading;
 use protocol::response::books::write::SetMany;
-use terminal::outln;
+use terminal::{outln, text};
 
-use super::lookup::{Lookup, new_meters};
-use crate::cli::ppa;
-use crate::cli::printed_commands::quoted;
-use crate::cli::support::epoch_clock::EpochClock;
-use crate::cli::support::wait_notice::noting_missing_leader;
-use crate::cli::support::{client, period, seal_right, sealing};
-use crate::cli::zone::ZoneOption;
-use crate::cli::{Failure, refusals, text};
-use formatting::quantity;
+use super::printed_commands::quoted;
+use super::support::id::parse_id;
+use super::support::zone::ZoneOption;
+use super::support::{client, period};
 
 /// How long a request is retried.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -47,7 +48,7 @@ Examples:
   gridseal book ann --drawn 0.6kWh --at 2025-06-01T14:00 --zone Europe/Berlin")]
 pub(in crate::cli) struct Book {
     /// The meter.
-    #[arg(value_parser = ppa::wording::id)]
+    #[arg(value_parser = parse_id)]
     meter: String,
     /// The energy that it drew, with a unit, such as 0.6kWh.
     #[arg(long, group = "energy", value_name = "ENERGY", value_parser = quantity::energy, allow_hyphen_values = true)]
@@ -173,7 +174,7 @@ impl Book {
         // Sealing an unchanged epoch again could move a capped pool's shares.
         let mut sealed = Ok(Vec::new());
         if seals && (result.booked > 0 || !lookup.up_to_date.contains(&epoch)) {
-            sealed = sealing::seal_epochs(client, 0, &[epoch], &client::random_key()?).await;
+            sealed = sealing::seal_epochs(client, 0, &[epoch], &idempotency::random_key()?).await;
         }
         if seals && sealed.is_ok() {
             sentences.push("The epoch is sealed.".to_owned());
@@ -225,7 +226,7 @@ impl Book {
             .into_iter()
             .map(|mark| SetSettlement::new(&self.meter, epoch, 0, &mark));
         let values = SetSettlements(once(total).chain(marks).collect());
-        Ok(ApiRequest::of(&values).with_key(client::random_key()?))
+        Ok(ApiRequest::of(&values).with_key(idempotency::random_key()?))
     }
 }
 

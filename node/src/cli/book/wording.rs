@@ -1,13 +1,12 @@
 //! The sentences of `gridseal book` about values.
 
+use causes::Failure;
 use import::Total;
 use import::single_value::{NeedsLabel, Plan, Value};
 use meters::Flow;
+use terminal::kwh;
 
-use crate::cli::Failure;
-use crate::cli::ppa::wording::kwh;
-
-pub(super) fn value(value: Value) -> String {
+pub(in crate::cli) fn value(value: Value) -> String {
     match value.flow {
         Flow::Drawn => format!("{} drawn", kwh(value.watt_hours)),
         Flow::FedIn => format!("{} fed in", kwh(value.watt_hours)),
@@ -26,7 +25,7 @@ fn totals(totals: &[&Total]) -> String {
 }
 
 /// Sentences on the replaced value, and on the energy that stays beside the new one.
-pub(super) fn effects(plan: &Plan<'_>) -> Vec<String> {
+pub(in crate::cli) fn effects(plan: &Plan<'_>) -> Vec<String> {
     let mut sentences = Vec::from_iter(
         plan.replaced
             .map(|old| format!("It replaces {}.", totals(&[old]))),
@@ -42,7 +41,7 @@ pub(super) fn effects(plan: &Plan<'_>) -> Vec<String> {
     sentences
 }
 
-pub(super) fn refusal(why: NeedsLabel<'_>) -> Failure {
+pub(in crate::cli) fn refusal(why: NeedsLabel<'_>) -> Failure {
     Failure::Refused(match why {
         NeedsLabel::Several(rivals) => format!(
             "nothing was booked, because the meter has several values in this epoch: {}. Name the one to replace with --label LABEL",

@@ -2,18 +2,18 @@
 
 use std::time::Duration;
 
+use calls::poll::Poll;
+use calls::{certificate, leader};
+use causes::Failure;
 use gridseal_client::Client;
 use protocol::request;
 use protocol::response::node::certificate::named;
 use protocol::response::node::cluster::Nodes;
 use protocol::response::node::status::Status;
+use server::fault_injection::{FaultKind, FaultState};
 use terminal::outln;
 
 use super::{POLL_INTERVAL, TIMEOUT, faulty_nodes};
-use crate::cli::Failure;
-use crate::cli::support::poll::Poll;
-use crate::cli::support::{certificate, leader};
-use server::fault_injection::{FaultKind, FaultState};
 
 /// How long to wait for `cluster.nodes`, which is cached, to show what the nodes have reported.
 const REFRESH: Duration = Duration::from_secs(2);

@@ -7,21 +7,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ::causes::{Command, printed};
+use admin::reachability;
+use calls::leader;
+use calls::poll::Poll;
+use causes::{Command, Failure, printed};
 use clap::Args;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request;
 use protocol::response::node::certificate::named;
 use serde_json::json;
+use server::fault_injection::wire::{FaultReport, Injection};
+use server::fault_injection::{FaultKind, FaultState};
 use terminal::outln;
 
 use self::word::Word;
-use super::Failure;
 use super::fault_wording::Faults;
-use super::support::poll::Poll;
-use super::support::{client, leader};
-use server::fault_injection::wire::{FaultReport, Injection};
-use server::fault_injection::{FaultKind, FaultState};
+use super::support::client;
 
 const PATH: &str = "/api/break";
 /// How long all nodes together may take to answer, to elect a leader, and to catch up after a fault.
@@ -86,7 +87,7 @@ impl Break {
         self.refuse_ids_as_addresses()?;
         self.check_node_count()?;
         let addresses = client::addresses(&self.node, self.cluster.as_deref())?;
-        client::check_listening(&addresses).await?;
+        reachability::check_listening(&addresses).await?;
         let client = Client::new(addresses, TIMEOUT);
         let mut faults = send(&client, &ApiRequest::get(PATH)).await?;
 
@@ -316,7 +317,7 @@ async fn await_restart(client: &Client, position: usize, node: u64) -> Result<()
 async fn await_stop(client: &Client, position: usize, node: u64) -> Result<(), Failure> {
     let addresses = [client.address(position).to_owned()];
     let poll = Poll::new(POLL_INTERVAL, RESTART);
-    while client::check_listening(&addresses).await.is_ok() || is_stopping(client, node).await {
+    while reachability::check_listening(&addresses).await.is_ok() || is_stopping(client, node).await {
         if !poll.again().await {
             return Err(Failure::Unavailable(format!(
                 "node {node} hasn't stopped within {} s; see the terminal of `{up}`",

@@ -1,7 +1,8 @@
 //! Shows the notes on writes to contracts. A node sees only the action of a signed request, so the rest of it
 //! is reviewed here.
 
-use ::causes::{Command, Message, complete};
+use calls::ppas;
+use causes::{Command, Message, complete};
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use protocol::Call as _;
 use protocol::input::{Json, parse};
@@ -11,7 +12,6 @@ use protocol::review::{SentContracts, boundary_note};
 use serde::Deserialize as _;
 
 use super::write_notes::{fetch_clock, items};
-use crate::cli::support::ppas;
 
 /// A merit order may have a note on each of thousands of contracts.
 const MAX_NOTES: usize = 10;

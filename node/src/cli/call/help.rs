@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use ::causes::{Command, printed};
+use causes::{Command, printed};
+use parameters::units;
 use protocol::input::suggest::nearest;
 use protocol::request;
 use protocol::spec::Param;
 use serde_json::Value;
-
-use super::units;
 
 /// The help of an action, or the error for an unknown one.
 pub(super) fn of(action: &str) -> Result<String, String> {

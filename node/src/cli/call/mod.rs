@@ -3,37 +3,35 @@
 mod contracts;
 mod help;
 mod labels;
-mod local_times;
-mod numbers;
 mod pipe;
-mod units;
 mod write_notes;
 
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::{Accepted, Cause as _, printed};
+use ::causes::{Accepted, Cause as _, Failure, printed};
+use admin::grants::{KeptGrant, Revocation};
+use admin::reachability::check_listening;
+use admin::signing::BACKUP_WARNING;
+use calls::epoch_clock::EpochClock;
+use calls::idempotency::random_key;
+use calls::wait_notice::with_notices;
 use clap::Args;
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use hyper::body::Bytes;
+use parameters::{local_times, numbers, units};
 use protocol::request;
 use protocol::response::books::metering::{CounterReading, Ignored};
 use protocol::response::books::write::Written;
 use protocol::spec::Access;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
-use terminal::help::fitted;
-use terminal::output;
-
-use super::grants::{KeptGrant, Revocation};
-use super::support::admin::BACKUP_WARNING;
-use super::support::client::{Credentials, check_listening};
-pub(super) use super::support::client::{addresses, print, random_key};
-use super::support::epoch_clock::EpochClock;
-use super::support::wait_notice::with_notices;
-use super::{Failure, causes, text};
 use server::api;
+use terminal::help::fitted;
+use terminal::{causes, output, text};
+
+use super::support::client::{Credentials, addresses, print};
 
 /// The default number of seconds to keep retrying.
 const DEFAULT_TIMEOUT_S: u64 = 20;
@@ -145,7 +143,7 @@ impl Call {
                 check_listening(&nodes).await?;
             }
             let client = self.credentials.client(nodes.clone(), call_timeout)?;
-            let zone = crate::cli::zone::of_cluster(&client).await?;
+            let zone = calls::zone::of_cluster(&client).await?;
             local_times::localize(&action, &mut self.parameters, &zone).map_err(Failure::Usage)?;
         }
         let is_repeatable = (self.idempotency_key.is_some() || no_file.is_some()) && !api::reads(&action);

@@ -5,15 +5,15 @@
 //! output, with what a single `gridseal call` would give: `exit_code`, `message` and `body`, and the HTTP
 //! `status`. The process ends with its input.
 
+use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
 use hyper::body::Bytes;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use server::api;
 
 use super::{JSON, notes};
-use crate::cli::Failure;
 use crate::cli::support::client::print;
-use server::api;
 
 #[derive(Deserialize)]
 struct Header {

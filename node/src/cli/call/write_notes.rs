@@ -2,17 +2,16 @@
 
 use std::time::Duration;
 
+use calls::epoch_clock::EpochClock;
 use gridseal_client::{ApiRequest, ApiResponse, Client, simulated_nodes};
+use parameters::numbers;
 use proofs::epoch_text;
 use protocol::request;
 use protocol::response::books::write::Written;
 use protocol::spec::Access;
 use serde_json::Value;
-use tokio::time::timeout;
-
-use super::numbers;
-use crate::cli::support::epoch_clock::EpochClock;
 use server::base::seams::{Clock as _, SystemClock};
+use tokio::time::timeout;
 
 /// How long the command waits for the epoch length, which it needs only for a warning.
 const TIMEOUT: Duration = Duration::from_secs(5);

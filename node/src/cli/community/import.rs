@@ -1,13 +1,28 @@
-//! `gridseal community import`: its arguments. The implementation is in `cli::import::community`.
+//! `gridseal community import`: books only the meters of a community's file, under their ids in the ledger,
+//! and waits until the values are certified.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
+use booking::certification;
+use booking::run::Booking;
+use booking::sources::Sources;
+use booking::survey::{self, Survey};
+use calls::seal_right::{self, Sealer};
+use causes::Failure;
 use clap::Args;
+use import::{Files, tidy};
 use ledger::Role;
+use meters::{Clock, Layout};
+use operation::import::directions::Directions;
+use operation::import::{Community, current_epoch, sealed_before};
+use operation::session::FILE;
+use terminal::{outln, text, thousands};
 
-use super::shared::{FILE, Target};
-use crate::cli::Failure;
-use crate::cli::import::community::{Community, CommunityImport};
+use super::target::Target;
+use crate::cli::support::client;
+use crate::cli::support::import_options::Settings;
 
 /// Book the grid operator's meter files, and wait until the values are certified.
 ///
@@ -52,5 +67,158 @@ impl Command {
             client: &session.client,
         };
         self.import.run(&community, paths).await
+    }
+}
+
+// This has no doc comment, because clap would print it at the top of the help.
+#[derive(Debug, Args)]
+struct CommunityImport {
+    /// Print the summary as JSON.
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    settings: Settings,
+}
+
+/// The files to import, and the strict layout of each.
+struct Selection {
+    paths: Vec<PathBuf>,
+    layouts: Vec<Layout>,
+    /// Each file's entry in `files`, unless the user named them.
+    entries: Option<Vec<usize>>,
+}
+
+impl CommunityImport {
+    /// Imports these files; without any, those of the community's file.
+    async fn run(&self, community: &Community<'_>, paths: &[PathBuf]) -> Result<(), Failure> {
+        let client = community.client;
+        let terms = &community.operation.terms;
+        let Selection {
+            paths,
+            mut layouts,
+            entries,
+        } = self.sources(community, paths)?;
+        let conflicts = self.settings.conflicts.get()?;
+        let spans = community.spans();
+        let now = current_epoch(client).await?;
+        let unseen = || (BTreeMap::<Arc<str>, bool>::new(), 0_i128, Directions::new(terms));
+        let Survey {
+            counts,
+            estimated,
+            review,
+            seen: (is_listed, future, directions),
+        } = self.settings.surveyor().survey(
+            &paths,
+            &mut layouts,
+            unseen,
+            |(is_listed, future, directions), value| {
+                let is_own = *is_listed
+                    .entry(Arc::clone(&value.meter))
+                    .or_insert_with_key(|id| spans.contains_key(&*tidy(id)));
+                *future += i128::from(is_own && value.epoch >= now);
+                if is_own {
+                    directions.look(value);
+                }
+                is_own && value.epoch < now
+            },
+        )?;
+        directions.check()?;
+        review.lines().iter().for_each(|line| text::note(line));
+        if future > 0 {
+            text::note(&format!(
+                "not booked: {} values of quarter-hours that have not ended",
+                thousands(future)
+            ));
+        }
+        let (own, unknown): (Vec<&str>, Vec<&str>) =
+            is_listed.keys().map(|id| &**id).partition(|id| is_listed[*id]);
+        let unknown_note = community.unknown_note(&unknown);
+        let (Some(first), Some(last)) = (counts.keys().next(), counts.keys().next_back()) else {
+            return Err(unknown_note.map_or_else(|| survey::no_values(&paths), Failure::Usage));
+        };
+        unknown_note.iter().for_each(|line| text::note(line));
+
+        let assets = community.assets(&own).await?;
+        let files = Sources {
+            files: Files {
+                paths: &paths,
+                entries: entries.as_deref(),
+                assets: Some(&assets),
+                conflicts: &conflicts,
+            },
+            layouts: &layouts,
+            clock: Clock::of(Some(&community.operation.time_zone)),
+            may_overlap: review.may_overlap,
+        };
+        let sealer = seal_right::sealer(client).await?;
+        let sealed_before = sealed_before(sealer, now)?;
+        let booking = Booking {
+            client,
+            sources: &files,
+            counts: &counts,
+            consent: &self.settings.conflicts.consent(),
+            json: self.json,
+        };
+        let mut booked = booking.run(sealer == Sealer::Client).await?;
+        let (due, recent): (BTreeSet<u64>, BTreeSet<u64>) =
+            counts.keys().partition(|epoch| **epoch < sealed_before);
+        certification::wait(client, due, &files.clock).await?;
+        // The late values are now covered by new seals.
+        booked.late = 0;
+        community.note_gaps(&review, *first..last + 1).await;
+
+        if self.json {
+            let mut summary = booked.json(estimated);
+            summary["unknownMeters"] = unknown.into();
+            summary["uncertifiedEpochs"] = recent.len().into();
+            return client::print(&summary, true);
+        }
+        outln!(
+            "{booked}; {} of the values are estimates",
+            thousands(estimated.into())
+        );
+        let moment = |epoch: u64| files.clock.moment(epoch);
+        match recent.first() {
+            None => outln!(
+                "The values from {} to {} are certified.",
+                moment(*first),
+                moment(last + 1)
+            ),
+            Some(recent) => outln!(
+                "The nodes certify the values from {} on after their grace period. Earlier ones are certified.",
+                moment(*recent)
+            ),
+        }
+        Ok(())
+    }
+
+    /// The command line overrides the community's file.
+    fn sources(&self, community: &Community<'_>, paths: &[PathBuf]) -> Result<Selection, Failure> {
+        let operation = community.operation;
+        let mut sources = Vec::new();
+        for path in paths {
+            sources.push((path.clone(), operation.layout_for(path)?, 0));
+        }
+        if paths.is_empty() {
+            for (entry, files) in operation.meter_files_by_entry()?.into_iter().enumerate() {
+                sources.extend(files.into_iter().map(|(path, layout)| (path, layout, entry)));
+            }
+        }
+        if sources.is_empty() {
+            return Err(Failure::Usage(format!(
+                "{} has no `files`: list the meter files there, or name them on the command line",
+                community.file.display()
+            )));
+        }
+        for (_, layout, _) in &mut sources {
+            *layout = self.settings.layout.over(layout)?;
+        }
+        let are_listed = paths.is_empty();
+        let (paths, layouts, entries) = sources.into_iter().collect();
+        Ok(Selection {
+            paths,
+            layouts,
+            entries: are_listed.then_some(entries),
+        })
     }
 }

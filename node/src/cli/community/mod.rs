@@ -2,16 +2,13 @@
 
 mod apply;
 mod bill;
-mod changes;
-mod directions;
 mod import;
 mod plan;
-mod shared;
-mod wording;
+mod target;
 
+use causes::Failure;
 use clap::{Args, Subcommand};
-
-use super::{Failure, text};
+use terminal::text;
 
 /// Operate the community of a study's file: enter it in a cluster, import its meter values, and bill it.
 #[derive(Debug, Args)]

@@ -2,14 +2,12 @@
 
 use std::time::Duration;
 
-use ::causes::printed;
+use calls::poll::Poll;
+use calls::wait_notice::WaitNotice;
+use causes::{Failure, printed};
 use gridseal_client::Client;
 use protocol::request::cluster::Blocks;
 use protocol::response::books::audit::Block;
-
-use super::super::Failure;
-use super::super::support::wait_notice::WaitNotice;
-use crate::cli::support::poll::Poll;
 
 /// How long certificates and slower nodes are waited for.
 const TIMEOUT: Duration = Duration::from_secs(60);

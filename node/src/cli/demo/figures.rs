@@ -10,6 +10,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use causes::Failure;
 use formatting::decimal;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use gridseal_client::Client;
@@ -19,7 +20,6 @@ use protocol::response::books::balance::AnyBalance;
 use terminal::progress::Progress;
 use terminal::{thousands, whole_kwh};
 
-use super::super::Failure;
 use super::history;
 use super::street::{GRID, GROUP};
 use super::week::{Kind, Meter, Week};

@@ -2,11 +2,10 @@
 
 use std::ops::Range;
 
+use causes::Failure;
 use gridseal_client::Client;
 use protocol::request::balancing::Epochs;
 use protocol::response::books::epoch::EpochSummary;
-
-use super::super::Failure;
 
 /// The largest page of epochs that a node returns.
 const PAGE: u64 = 1_000;

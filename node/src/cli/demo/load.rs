@@ -5,14 +5,14 @@
 //! so a retry is deduplicated while the nodes remember the key. Requests go to all nodes in turn,
 //! concurrently where their order doesn't affect the books.
 
+use calls::ppas;
+use calls::sealing::seal_epochs;
+use causes::Failure;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::{asset, balancing};
 use terminal::progress::Progress;
 
-use super::super::Failure;
-use super::super::support::ppas;
-use super::super::support::sealing::seal_epochs;
 use super::street::{self, GRID, GROUP, Street};
 use super::week::Week;
 

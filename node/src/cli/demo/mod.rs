@@ -19,13 +19,14 @@ mod week;
 
 use std::path::Path;
 
+use causes::Failure;
 use gridseal_client::Client;
 use terminal::{errln, outln, thousands};
 use tokio::time::Instant;
 
-use super::Failure;
+use self::street::Street;
+
 pub(super) use own_data::booked_epochs;
-use street::Street;
 pub(super) use week::Week;
 
 /// Runs the demonstration, or what is missing of it, and prints what it shows. `epochs` limits the week.

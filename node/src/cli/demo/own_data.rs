@@ -1,10 +1,10 @@
 //! Tells a ledger that a user keeps from one that is empty or has the demonstration. Nothing can be removed
 //! from a ledger.
 
+use causes::Failure;
 use gridseal_client::Client;
 use protocol::request::{asset, balancing};
 
-use super::super::Failure;
 use super::street::{self, GRID, GROUP};
 use super::tutorial;
 use super::week::Week;

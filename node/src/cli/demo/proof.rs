@@ -2,13 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use causes::Failure;
 use config::identity::genesis_path;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::balancing::Proof;
 
-use super::super::{Failure, verify};
 use super::street::Street;
 use super::week::Week;
+use crate::cli::verify;
 
 /// A verified proof and its file.
 #[derive(Debug)]

@@ -2,13 +2,12 @@
 //!
 //! These are the calls that any EAF client would make. Running them again changes nothing.
 
+use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::asset::{Rule, Upsert};
 use protocol::request::balancing::{AddSettlement, IsSealed, Journal, Seal};
 use protocol::request::contract;
 use protocol::response::books::statement::Booking;
-
-use super::super::Failure;
 
 /// The lesson's epoch.
 pub(super) const EPOCH: u64 = 1337;

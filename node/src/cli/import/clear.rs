@@ -1,5 +1,13 @@
 //! `gridseal import --clear`: sets a meter's totals in a period to 0.
 
+use booking::EPOCH_MS;
+use booking::approval::Remainder;
+use booking::lookup::{Lookup, batches, new_meters};
+use booking::sending::Sender;
+use booking::wording::values;
+use calls::epoch_clock::{EpochClock, LAST};
+use calls::seal_right;
+use causes::Failure;
 use clap::{ArgGroup, Args};
 use gridseal_client::Client;
 use import::clearing::{Disposition, Plan, would_clear};
@@ -10,16 +18,9 @@ use proofs::bill::Period;
 use protocol::id_text::quoted_id;
 use serde_json::json;
 use terminal::progress::Progress;
-use terminal::{outln, thousands};
+use terminal::{outln, text, thousands};
 
-use super::EPOCH_MS;
-use super::approval::Remainder;
-use super::lookup::{Lookup, batches, new_meters};
-use super::sending::Sender;
-use super::wording::values;
-use crate::cli::support::epoch_clock::{EpochClock, LAST};
-use crate::cli::support::seal_right;
-use crate::cli::{Failure, call, text};
+use crate::cli::support::client;
 
 /// The options that need files. They are refused, because one such as `--flow` would seem to limit what is
 /// cleared.
@@ -183,7 +184,7 @@ impl Request<'_> {
         let cleared = plan.count(|disposition| disposition == Disposition::Cleared);
         if self.json {
             let kept = plan.count(|disposition| disposition != Disposition::Cleared);
-            return call::print(
+            return client::print(
                 &json!({"cleared": cleared, "kept": kept, "sealedEpochs": sealed}),
                 true,
             );

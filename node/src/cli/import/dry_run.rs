@@ -2,16 +2,16 @@
 
 use std::path::PathBuf;
 
+use ::causes::Failure;
+use booking::consent::Consent;
+use booking::reading::{name, read};
+use booking::sources::Sources;
+use booking::wording;
 use import::{Counts, Findings, Overruled};
 use meters::{Draft, Layout, Value};
-use terminal::output;
+use terminal::{causes, output, text};
 
-use super::super::{Failure, causes, text};
-use super::conflicts::ConflictOptions;
 use super::figures::Preview;
-use super::reading::{name, read};
-use super::sources::Sources;
-use super::wording;
 
 /// Bytes that are printed at once.
 const ENOUGH: usize = 64 * 1024;
@@ -21,7 +21,7 @@ const ENOUGH: usize = 64 * 1024;
 pub(super) fn run(
     sources: &Sources<'_>,
     counts: &Counts,
-    options: &ConflictOptions,
+    consent: &Consent,
     mut preview: Preview,
     zone: &str,
     json: bool,
@@ -37,7 +37,7 @@ pub(super) fn run(
             findings.add_files(&window, sources.files.conflicts);
             only_window = (ranges.len() == 1).then_some(window);
         }
-        causes::note_accepted(&options.decide(findings, sources, "no values are shown", json)?);
+        causes::note_accepted(&consent.decide(findings, sources, "no values are shown", json)?);
 
         // Energy that several files have counts once.
         preview = Preview::default();

@@ -2,13 +2,11 @@
 //! day.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
+use booking::energy::Energy;
 use meters::{Clock, Value};
 use proofs::table;
-
-use crate::cli::ppa::wording::kwh;
 
 /// The number of series in the table of a dry run.
 const MAX_SHOWN: usize = 20;
@@ -26,31 +24,6 @@ struct Profile {
 
 /// A meter and a label.
 type Series = (Arc<str>, Arc<str>);
-
-/// The watt-hours of all meters.
-#[derive(Default)]
-pub(super) struct Energy {
-    drawn: i128,
-    fed_in: i128,
-}
-
-impl Energy {
-    pub(super) fn add(&mut self, drawn: i64) {
-        self.drawn += i128::from(drawn.max(0));
-        self.fed_in -= i128::from(drawn.min(0));
-    }
-}
-
-impl fmt::Display for Energy {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "In total, {} were drawn and {} fed in.",
-            kwh(self.drawn),
-            kwh(self.fed_in)
-        )
-    }
-}
 
 /// The total and the average day of each series.
 #[derive(Default)]

@@ -1,42 +1,28 @@
 //! `gridseal import`: books meter files into a running cluster.
 
-mod advice;
-mod approval;
-pub(super) mod book;
-mod booking;
 mod clear;
-pub(super) mod community;
-mod conflicts;
 mod dry_run;
 mod figures;
-mod layout;
-mod lookup;
-mod pace;
-mod reading;
-mod review;
 mod save_layout;
-mod sending;
-mod sources;
-mod survey;
-mod wording;
 
 use std::path::PathBuf;
 
+use booking::lookup;
+use booking::run::Booking;
+use booking::sources::Sources;
+use booking::survey::{self, Survey};
+use calls::{refusals, seal_right, zone};
+use causes::Failure;
 use clap::Args;
 use gridseal_client::Client;
 use import::Files;
 use ledger::Role;
-use terminal::{outln, thousands};
+use terminal::{outln, text, thousands};
 
-use super::support::client::Credentials;
-use super::support::seal_right;
-use super::{Failure, call, refusals, text, totals, zone};
-use figures::Preview;
-use sources::Sources;
-use survey::{Settings, Survey};
-
-/// Imports need a cluster whose epochs are quarter-hours.
-const EPOCH_MS: u64 = meters::EPOCH_SECONDS.unsigned_abs() * 1_000;
+use self::figures::Preview;
+use super::support::client::{self, Credentials};
+use super::support::import_options::Settings;
+use super::support::meter_client;
 
 /// Book the values of meter files: CSV and spreadsheets of grid operators, MSCONS, NEM12, Green Button.
 ///
@@ -91,8 +77,8 @@ impl Import {
     }
 
     async fn connect(&self) -> Result<Client, Failure> {
-        let nodes = call::addresses(&self.node, self.cluster.as_deref())?;
-        totals::connect(nodes, &self.credentials).await
+        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+        meter_client::connect(nodes, &self.credentials).await
     }
 
     async fn clear(&self, meter: &str) -> Result<(), Failure> {
@@ -134,6 +120,7 @@ impl Import {
             seen: preview,
         } = self
             .settings
+            .surveyor()
             .survey(&self.files, &mut layouts, Preview::default, look)
             .inspect_err(|_| {
                 if self.dry_run {
@@ -159,24 +146,24 @@ impl Import {
             clock: review.clock(),
             may_overlap: review.may_overlap,
         };
-        let options = &self.settings.conflicts;
+        let consent = &self.settings.conflicts.consent();
         if self.dry_run {
-            return dry_run::run(&sources, &counts, options, preview, review.zone(), self.json);
+            return dry_run::run(&sources, &counts, consent, preview, review.zone(), self.json);
         }
 
         let client = self.connect().await?;
         let seal = self.seal && seal_right::check(&client).await?;
         lookup::note_new_meters(&client, review.meters()).await?;
-        let booking = booking::Booking {
+        let booking = Booking {
             client: &client,
             sources: &sources,
             counts: &counts,
-            options,
+            consent,
             json: self.json,
         };
         let booked = booking.run(seal).await?;
         if self.json {
-            return call::print(&booked.json(estimated), true);
+            return client::print(&booked.json(estimated), true);
         }
         outln!(
             "{booked}; {} of the values are estimates",

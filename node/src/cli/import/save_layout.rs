@@ -3,12 +3,12 @@
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 
+use booking::reading::{name, read};
+use causes::Failure;
 use meters::{Clock, Draft, Layout, Reason, Report, Value};
-use terminal::outln;
+use terminal::{outln, text};
 
-use super::super::{Failure, text};
 use super::figures::Profiles;
-use super::reading::{name, read};
 
 pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(), Failure> {
     let failed = |why: &dyn std::fmt::Display| Failure::Usage(format!("{}: {why}", target.display()));

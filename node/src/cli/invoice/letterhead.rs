@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use causes::{Failure, at};
 use formatting::currency;
 use formatting::quantity::{Figure, Quantity};
 use gridseal_table::toml_file;
@@ -10,9 +11,6 @@ use proofs::bill::ppa_invoice::Letterhead;
 use serde::Deserialize;
 use study::Share;
 use unicode_normalization::UnicodeNormalization as _;
-
-use crate::cli::Failure;
-use crate::cli::support::local_nodes::at;
 
 pub(super) const EXAMPLE: &str = include_str!("example.toml");
 

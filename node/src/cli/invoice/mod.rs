@@ -7,18 +7,16 @@ mod wording;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use ::causes::{Accepted, Cause as _, Report};
+use ::causes::{Accepted, Cause as _, Failure, Report, at};
 use books::invoices::{self, Cause, Prepared, Request};
 use clap::Args;
 use jiff::civil::Date;
 use serde_json::json;
-use terminal::output;
+use terminal::{causes, output, text};
 
-use super::bill::BillCommands;
+use super::support::bill_commands::BillCommands;
 use super::support::client;
 use super::support::input_limit::LimitOption;
-use super::support::local_nodes::at;
-use super::{Failure, causes, text};
 
 /// Write a seller's invoice to one buyer, with a number, addresses, VAT and a fee. No node is contacted.
 ///

@@ -2,13 +2,11 @@
 
 use std::path::Path;
 
-use ::causes::complete;
 use books::files;
 use books::invoices::{Conflict, Error, Outdated, Reason};
+use causes::{Failure, complete};
 use formatting::list;
 use proofs::bill::ppa_invoice::when;
-
-use crate::cli::Failure;
 
 /// Under another name, the proof would stay in the folder and count as sent.
 const AGAIN: &str = "again with --wait, the same --out and --force";

@@ -8,7 +8,7 @@ use causes::{Remedy, Report};
 use formatting::{list, short_decimal};
 use proofs::bill::ppa_invoice::{Supply, when};
 
-use crate::cli::bill::BillCommands;
+use crate::cli::support::bill_commands::BillCommands;
 
 pub(super) fn report(cause: &Cause, supply: &Supply, proof_file: &Path, bills: &BillCommands<'_>) -> Report {
     let buyer = &supply.buyer;

@@ -3,7 +3,9 @@
 
 use std::path::PathBuf;
 
-use ::causes::Command;
+use admin::member_files::{self, MemberFiles};
+use admin::{cards, cluster_file, dial_out, local_nodes};
+use causes::{Command, Failure, at};
 use clap::Args;
 use config::identity::card::{Card, Founders, SignedCard};
 use config::identity::host_certificate::{HostCertificate, https_files};
@@ -11,13 +13,8 @@ use config::identity::{self, os_entropy};
 use config::{Cluster, Tls};
 use ed25519_dalek::SigningKey;
 use ledger::state::rules_version::NEWEST;
-use terminal::{errln, outln};
-
-use crate::cli::Failure;
-use crate::cli::support::local_nodes::at;
-use crate::cli::support::member_files::{self, MemberFiles};
-use crate::cli::support::{cards, cluster_file, dial_out};
 use server::base::seams::{Clock as _, SystemClock};
+use terminal::{errln, outln};
 
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("address").required(true).args(["host", "dial_out", "api"]))]
@@ -224,7 +221,7 @@ impl MakeCard {
     fn renewal(&self, signed: &SignedCard) -> Result<(MemberFiles, String), Failure> {
         let mut files = MemberFiles::read(&self.cluster)?;
         let cluster = files.cluster()?;
-        let ids = cards::local_ids(&self.data);
+        let ids = local_nodes::ids(&self.data);
         let own = ids.first().and_then(|id| cluster.node(*id));
         let own = own
             .ok_or_else(|| at(&self.cluster)(format!("doesn't list the node of {}", self.data.display())))?;

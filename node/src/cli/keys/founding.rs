@@ -2,7 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use ::causes::printed;
+use admin::member_files::MemberFiles;
+use admin::time_zone::{self, UTC};
+use admin::{cards, dial_out, fixed_settings};
+use causes::{Failure, at, printed};
 use clap::Args;
 use config::Cluster;
 use config::identity::card::{Card, Founders, SignedCard};
@@ -12,11 +15,7 @@ use ledger::{Genesis, NodeId};
 use proofs::table;
 use terminal::{errln, outln};
 
-use crate::cli::founding_zone::{self, UTC};
-use crate::cli::support::local_nodes::at;
-use crate::cli::support::member_files::MemberFiles;
-use crate::cli::support::{cards, dial_out, fixed_settings};
-use crate::cli::{ClusterPaths, Failure};
+use crate::cli::ClusterPaths;
 
 /// The default length of an epoch.
 const EPOCH_SECONDS: u64 = 900;
@@ -38,7 +37,7 @@ pub(super) struct MakeGenesis {
     no_log: bool,
     /// The cluster's time zone, such as Europe/Berlin, in which commands read dates. All parties must give
     /// the same. On a machine in UTC, that is the default.
-    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", value_parser = founding_zone::parse_name)]
+    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", value_parser = time_zone::parse_name)]
     zone: Option<String>,
     #[command(flatten)]
     pub(super) place: ClusterPaths,
@@ -154,7 +153,7 @@ impl MakeGenesis {
             identity::write_time_zone(data, &zone)?;
             identity::write_genesis(data, &genesis)?;
             errln!("{}", fixed_settings::notice(&genesis));
-            errln!("{}", founding_zone::notice(&zone));
+            errln!("{}", time_zone::notice(&zone));
             if seconds.is_none() {
                 errln!(
                     "warning: that epoch length is the default. For another, every party deletes {} and {} before it starts its node, and \
@@ -178,7 +177,7 @@ impl MakeGenesis {
 /// The zone of a founding without `--zone`. This machine's would differ from those of parties elsewhere, and
 /// UTC would begin this party's days at the wrong hour.
 fn default_zone(data: &Path) -> Result<String, Failure> {
-    let local = founding_zone::of_machine();
+    let local = time_zone::of_machine();
     let is_founder = cards::node_key(data).is_some();
     if !is_founder || local.as_deref() == Some(UTC) {
         return Ok(UTC.to_owned());

@@ -7,7 +7,10 @@ mod founding;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ::causes::printed;
+use admin::{cards, cluster_file, fixed_settings, member_files, plain_text, reachability};
+use books::InputLimit;
+use books::verify::seals;
+use causes::{Failure, printed};
 use clap::{Args, Subcommand};
 use config::Tls;
 use config::identity::{self, key_x, os_entropy};
@@ -15,17 +18,16 @@ use ed25519_dalek::SigningKey;
 use gridseal_client::Client;
 use ledger::PublicKey;
 use ledger::crypto::jws::thumbprint;
-use ledger::query::certificate::Proof;
 use proofs::jwks::{self, jwk};
 use proofs::table;
 use protocol::request;
 use serde_json::json;
 use terminal::{errln, outln};
 
-use super::founding_zone::FoundingZone;
-use super::rules::FirstRules;
-use super::support::{cards, client, cluster_file, fixed_settings, member_files, plain_text};
-use super::{ClusterPaths, Failure, verify};
+use super::ClusterPaths;
+use super::support::first_rules::FirstRules;
+use super::support::founding_zone::FoundingZone;
+use super::support::{client, cluster_paths};
 
 /// How long the nodes may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -189,7 +191,7 @@ impl Keys {
         }
         match self.action {
             Action::Init(init) => {
-                let (cluster, file) = cluster_file::of(&init.place)?;
+                let (cluster, file) = cluster_paths::of(&init.place)?;
                 let tls = file.as_deref().map_or(Ok(Tls::default()), Tls::read)?;
                 let peers = tls.peers.and_then(|mode| plain_text::of_peers(&cluster, mode));
                 cluster_file::openness::check(&cluster, Vec::from_iter(peers), "nothing was written")?;
@@ -247,12 +249,12 @@ impl Voters {
     async fn run(self) -> Result<(), Failure> {
         let mut request = request::cluster::Voters::new();
         if let Some(file) = &self.proof {
-            let proof: Proof = verify::read_seal(file)?;
+            let proof = seals::parse(&InputLimit::DEFAULT.read(file, 0)?)?;
             let signed = proof.chain.last().unwrap_or(&proof.header);
             request.block = Some(signed.index);
         }
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
-        client::check_listening(&nodes).await?;
+        reachability::check_listening(&nodes).await?;
         let keys = Client::new(nodes, TIMEOUT).fetch(0, &request).await?;
         client::print(&keys, false)?;
         errln!("A verifier must get this list from a trusted source, not from the sender of the proof.");

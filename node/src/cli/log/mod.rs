@@ -2,31 +2,28 @@
 //!
 //! The log stores no outcomes, so it is replayed from the genesis, as in an audit.
 
-mod effects;
-mod filter;
-mod lines;
+mod filter_options;
 mod printer;
-mod wording;
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use causes::Failure;
 use clap::Args;
 use gridseal_client::Client;
-use jiff::tz::TimeZone;
-use ledger::{Envelope, Ledger};
+use history::lines::Narrator;
+use history::reader::{Reader, Step};
+use history::wording::Calendar;
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
+use server::audit::record::Record;
+use terminal::text;
 use tokio::time::sleep;
 
-use self::filter::Filter;
-use self::lines::Narrator;
+use self::filter_options::FilterOptions;
 use self::printer::Printer;
-use self::wording::{Calendar, Wording};
-use super::audit::reader::{Reader, Source, Step};
-use super::{Failure, text};
-use crate::cli::zone::ZoneOption;
-use server::audit::record::Record;
+use super::support::log_source::Source;
+use super::support::zone::ZoneOption;
 
 /// The pause between two requests of --follow.
 const POLL: Duration = Duration::from_millis(500);
@@ -45,7 +42,7 @@ pub(super) struct Command {
     #[arg(short, long, conflicts_with = "from")]
     follow: bool,
     #[command(flatten)]
-    filter: Filter,
+    filter: FilterOptions,
     #[command(flatten)]
     zone: ZoneOption,
     /// Print one JSON object a line.
@@ -72,7 +69,8 @@ impl Command {
             zone: self.zone.get().clone(),
             epoch_ms: reader.genesis.epoch_ms,
         };
-        let mut narrator = Narrator::new(&self.filter, &calendar, self.filter.all || self.json);
+        let filter = self.filter.get();
+        let mut narrator = Narrator::new(&filter, &calendar, filter.all || self.json);
 
         let mut newest = VecDeque::new();
         let mut keep = |step: &Step<'_>| {
@@ -102,25 +100,6 @@ impl Command {
         }
         Ok(())
     }
-}
-
-/// Words an action of a disk without its result, for a message of another command.
-pub(super) fn describe(ledger: &Ledger, zone: TimeZone, index: u64, envelope: &Envelope) -> String {
-    let calendar = Calendar {
-        zone,
-        epoch_ms: ledger.epoch_ms().unwrap_or_default(),
-    };
-    let wording = Wording {
-        calendar: &calendar,
-        ledger,
-        has_heading: false,
-    };
-
-    let signer = lines::signer(ledger, &envelope.signer);
-    format!(
-        "Entry {index}, by {signer}: {}",
-        wording.request(&envelope.action, None)
-    )
 }
 
 async fn follow(

@@ -2,12 +2,11 @@
 
 use std::io::{self, ErrorKind, Write as _};
 
+use causes::Failure;
+use history::lines::{Line, Status};
+use history::wording::Calendar;
 use jiff::ZonedDateTime;
 use serde_json::json;
-
-use super::lines::{Line, Status};
-use super::wording::Calendar;
-use crate::cli::Failure;
 
 pub(super) struct Printer<'a> {
     calendar: &'a Calendar,

@@ -7,24 +7,22 @@
 use std::path::Path;
 use std::time::Duration;
 
-use ::causes::{Command, printed};
+use admin::member_files::MemberFiles;
+use admin::members::TIMEOUT;
+use admin::members::admission::{check_members, is_admin, missing_admins};
+use admin::{cards, dial_out, local_nodes, reachability, signing};
+use calls::leader;
+use causes::{Command, Failure, at, printed};
 use config::identity::card::{Card, SignedCard};
 use config::identity::{self, key_x};
-use gridseal_client::{ApiResponse, Client};
+use gridseal_client::Client;
 use ledger::{Action, Genesis, NodeId};
+use protocol::response::node::status::Status;
 use serde_json::json;
 use terminal::{errln, outln};
 
-use super::TIMEOUT;
-use crate::cli::Failure;
-use crate::cli::support::admin::{self, AdminOptions};
-use crate::cli::support::local_nodes::at;
-use crate::cli::support::member_files::MemberFiles;
-use crate::cli::support::{cards, client, dial_out, leader};
-use protocol::request::cluster;
-use protocol::response::books::write::Pending;
-use protocol::response::node::status::Status;
-use server::backend::ChangeRefusal;
+use crate::cli::support::admin_options::AdminOptions;
+use crate::cli::support::client;
 
 /// How long to wait for a leader if the card can be accepted without one. It allows for an election.
 const KNOWN_CARD_TIMEOUT: Duration = Duration::from_secs(15);
@@ -85,7 +83,7 @@ pub(super) async fn add(
 }
 
 async fn ask_leader(nodes: Vec<String>, timeout: Duration) -> Result<(Client, Status), Failure> {
-    client::check_listening(&nodes).await?;
+    reachability::check_listening(&nodes).await?;
     let client = Client::new(nodes, TIMEOUT);
     let view = leader::require_within(&client, timeout).await?;
     Ok((client, view.status))
@@ -119,32 +117,6 @@ fn add_to_files_only(addition: &Addition<'_>, why: &Failure) -> Result<(), Failu
     Ok(())
 }
 
-/// Refuses a card that contradicts the cluster's members.
-fn check_members(path: &Path, card: &Card, id: NodeId, status: &Status) -> Result<(), Failure> {
-    let key = key_x(&card.node_key);
-    let member = status.member(id);
-    if let Some(same) = status
-        .members
-        .iter()
-        .find(|other| other.key == key && other.node != id)
-    {
-        return Err(Failure::Refused(format!(
-            "{}: this is the card of node {}",
-            path.display(),
-            same.node
-        )));
-    } else if member.is_some_and(|member| member.key != key) {
-        return Err(Failure::Refused(
-            ChangeRefusal::NodeExists { node: id }.to_string(),
-        ));
-    } else if status.former_members.contains(&id) {
-        return Err(Failure::Refused(format!(
-            "node {id} was removed; give a new node an id that was never used"
-        )));
-    }
-    Ok(())
-}
-
 /// Puts the card into the files, which are not written yet.
 fn enter(addition: &Addition<'_>, files: &mut MemberFiles) -> Result<(), Failure> {
     let Addition {
@@ -175,7 +147,7 @@ fn enter(addition: &Addition<'_>, files: &mut MemberFiles) -> Result<(), Failure
     }
     let is_founder = genesis.nodes.iter().any(|(founder, _)| *founder == id);
     let lines = if is_founder { "" } else { "genesis = false\n" };
-    if cards::local_ids(&options.data()).contains(&id) {
+    if local_nodes::ids(&options.data()).contains(&id) {
         files.put_own(id, signed, lines)?;
     } else {
         files.put(id, signed, lines)?;
@@ -220,7 +192,7 @@ async fn add_with_cluster(addition: &Addition<'_>, client: &Client, status: &Sta
     if is_admin && !is_registered {
         let key = card.node_key;
         let peer = Some(card.peer.clone());
-        responses.push(admin::submit(client, &data, Action::RegisterNode { node: id, key, peer }).await?);
+        responses.push(signing::submit(client, &data, Action::RegisterNode { node: id, key, peer }).await?);
     }
     files.write()?;
     if !is_admin && !is_registered {
@@ -231,7 +203,7 @@ async fn add_with_cluster(addition: &Addition<'_>, client: &Client, status: &Sta
     }
     let is_voter = status.voters.contains(&id);
     if is_admin && !is_voter {
-        let promoted = admin::submit(client, &data, Action::PromoteNode { node: id }).await;
+        let promoted = signing::submit(client, &data, Action::PromoteNode { node: id }).await;
         responses.push(promoted.map_err(|failure| match failure {
             Failure::Refused(why) => Failure::Refused(format!(
                 "the registration of node {id} is signed, but its promotion was refused: {why}. Repeat this command once the node runs"
@@ -274,28 +246,4 @@ fn print_entry(options: &AdminOptions, card: &Card, id: NodeId) {
         card.name,
         key_x(&card.admin_key)
     );
-}
-
-/// Whether this host has the key of an admin in force. A party that has joined may not be one, or keep its
-/// key elsewhere.
-async fn is_admin(client: &Client, data: &Path) -> Result<bool, Failure> {
-    let path = identity::admin_key_path(data);
-    if !path.exists() {
-        return Ok(false);
-    }
-    let key = identity::public(&identity::read_key(&path)?);
-    // This request also lists the admins, and unlike `access.list` it needs no token.
-    Ok(client
-        .fetch(0, &cluster::Unlinked::new())
-        .await?
-        .admins
-        .contains(&key))
-}
-
-/// The number of admins who have yet to sign one of the actions.
-fn missing_admins(responses: &[ApiResponse]) -> Result<u32, Failure> {
-    let mut pending = responses.iter().filter(|response| response.pending().is_some());
-    pending.try_fold(0, |largest, response| {
-        Ok(response.decode::<Pending>()?.missing.admins.max(largest))
-    })
 }

@@ -1,63 +1,16 @@
 //! `gridseal member endorse`: an admin signs the sets of voters that a verifier can't link to the genesis.
-//!
-//! The signature would make a forged set trusted even if the ledger refused it, so no single node decides
-//! what is signed.
 
-use std::collections::BTreeSet;
-use std::time::Duration;
-
+use admin::members::endorsement::unlinked;
+use admin::signing;
+use causes::Failure;
 use config::identity::key_x;
 use gridseal_client::Client;
-use protocol::request;
 use protocol::response::node::cluster::Unlinked;
 use serde_json::json;
 use terminal::outln;
 
-use super::Failure;
-use super::support::admin::{self, AdminOptions};
-use super::support::client;
-use super::support::poll::Poll;
-
-/// How long the nodes may disagree or be silent, as they can right after an election.
-const TIMEOUT: Duration = Duration::from_secs(5);
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
-
-/// Waits until more than half of `node_count` nodes report the same sets.
-async fn unlinked(client: &Client, node_count: usize) -> Result<Unlinked, Failure> {
-    let poll = Poll::new(POLL_INTERVAL, TIMEOUT);
-    loop {
-        let report = majority_report(client, node_count).await;
-        if !matches!(report, Err(Failure::Unavailable(_))) || !poll.again().await {
-            return report;
-        }
-    }
-}
-
-async fn majority_report(client: &Client, node_count: usize) -> Result<Unlinked, Failure> {
-    let statuses = client.fetch_local_all(&request::cluster::Status::new()).await?;
-    let responses = client.fetch_all(&request::cluster::Unlinked::new()).await?;
-
-    let mut reports = Vec::new();
-    let mut last_error = String::new();
-    for (status, response) in statuses.into_iter().zip(responses) {
-        match (status, response) {
-            (Ok(status), Ok(report)) => reports.push((status.node, report)),
-            (_, Err(why)) | (Err(why), _) => last_error = format!(" ({why})"),
-        }
-    }
-
-    // Two addresses may lead to one node, whose report must count only once.
-    let is_agreed = |report: &&Unlinked| {
-        let equal = reports.iter().filter(|(_, other)| other == *report);
-        2 * BTreeSet::from_iter(equal.map(|(node, _)| node)).len() > node_count
-    };
-    let agreed = reports.iter().map(|(_, report)| report).find(is_agreed);
-    agreed.cloned().ok_or_else(|| {
-        Failure::Unavailable(format!(
-            "more than half of the {node_count} nodes must report the same voters{last_error}; try again, or name the nodes you trust with --node"
-        ))
-    })
-}
+use crate::cli::support::admin_options::AdminOptions;
+use crate::cli::support::client;
 
 pub(super) async fn run(client: &Client, options: &AdminOptions) -> Result<(), Failure> {
     let node_count = options.node_count()?;
@@ -65,7 +18,7 @@ pub(super) async fn run(client: &Client, options: &AdminOptions) -> Result<(), F
     for voters in &sets {
         let voters = voters.clone();
         let admins = admins.clone();
-        admin::submit(
+        signing::submit(
             client,
             &options.data(),
             ledger::Action::Endorse { voters, admins },

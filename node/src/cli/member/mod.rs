@@ -4,47 +4,33 @@
 //! membership to match. The command returns when that is done.
 
 mod card;
+mod endorse;
 
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::path::PathBuf;
 
-use ::causes::printed;
+use admin::member_files::{self, MemberFiles};
+use admin::members::TIMEOUT;
+use admin::members::change::{
+    Membership, certified_only, registered_key, remaining_admin, wait, warn_if_unendorsed,
+};
+use admin::members::orders::{lead, order};
+use admin::{dial_out, local_nodes, signing};
+use calls::leader;
+use causes::Failure;
 use clap::{Args, Subcommand};
-use config::identity::{self, key_x, parse_key_x};
+use config::identity::{self, parse_key_x};
 use config::{Cluster, check_address};
 use gridseal_client::Client;
 use proofs::table;
-use protocol::Call as _;
-use protocol::request::cluster;
-use protocol::response::node::cluster::Obeyed;
-use protocol::response::node::status::Status;
-use serde::Deserialize as _;
 use serde_json::json;
-use terminal::{errln, outln};
-
-use super::support::member_files::{self, MemberFiles};
-use super::support::poll::Poll;
-use super::support::wait_notice::WaitNotice;
-use super::support::{admin, cards, client, dial_out, leader};
-use super::{Failure, text};
-use server::backend::ChangeRefusal;
 use server::runtime::admin_command::AdminTask;
+use terminal::{errln, outln, text};
 
-/// How long a change may take.
-const TIMEOUT: Duration = Duration::from_secs(60);
-/// The message for a change that is slow or times out.
-const ORDERED: &str = "the change is committed, but not complete yet: a node becomes a voter once it is running and has caught up, and the voters \
-                       change when a majority of the new ones responds";
+use super::support::admin_options::AdminOptions;
+use super::support::client;
+
 /// The message printed when a member's address is registered.
 const MOVED: &str = "is registered at that address; put it into the cluster files as well";
-/// The polling interval.
-const PAUSE: Duration = Duration::from_millis(100);
-/// How long to wait for a starting or busy node to respond.
-const RESPONSE: Duration = Duration::from_secs(3);
-/// How long the nodes may take to endorse new voters by themselves.
-const ENDORSEMENT: Duration = Duration::from_secs(5);
-/// The maximum number of attempts to transfer leadership. Each one interrupts writes.
-const TRANSFERS: usize = 3;
 
 /// Add, promote, remove and list members.
 ///
@@ -69,7 +55,7 @@ pub(super) struct Member {
     #[command(subcommand)]
     action: Action,
     #[command(flatten)]
-    options: admin::AdminOptions,
+    options: AdminOptions,
 }
 
 #[derive(Debug, Subcommand)]
@@ -178,9 +164,16 @@ impl Member {
             Action::List => return list(&client, self.options.json).await,
             Action::Endorse => {
                 leader::wait(&client).await?;
-                return super::endorse::run(&client, &self.options).await;
+                return endorse::run(&client, &self.options).await;
             }
-            Action::Lead { id } => return lead(&client, &self.options.data(), id, self.options.json).await,
+            Action::Lead { id } => {
+                lead(&client, &self.options.data(), id).await?;
+                if self.options.json {
+                    return client::print(&json!({ "leader": id }), false);
+                }
+                outln!("node {id} leads");
+                return Ok(());
+            }
             Action::Snapshot { id } => {
                 leader::wait_briefly(&client).await?;
                 let answer = order(&client, &self.options.data(), id, AdminTask::Snapshot {}).await?;
@@ -256,8 +249,8 @@ impl Member {
             ledger::Action::PromoteNode { .. } => Membership::Voter,
             _ => Membership::Gone,
         };
-        let answer = admin::submit(&client, &self.options.data(), action).await?;
-        let pending = admin::pending_notice(&answer)?;
+        let answer = signing::submit(&client, &self.options.data(), action).await?;
+        let pending = signing::pending_notice(&answer)?;
         if let Some(files) = shortened {
             files.write()?;
             if pending.is_some() {
@@ -293,240 +286,15 @@ impl Member {
 
 /// This party's files without a node, if that came from a card. Its own node stays, which couldn't start
 /// otherwise.
-fn files_without(options: &admin::AdminOptions, id: u64) -> Result<Option<MemberFiles>, Failure> {
+fn files_without(options: &AdminOptions, id: u64) -> Result<Option<MemberFiles>, Failure> {
     let path = options.cluster_file();
     let data = options.data();
     let is_joint = identity::load_genesis(&data).is_ok_and(|genesis| genesis.is_joint());
-    if !is_joint || !path.exists() || cards::local_ids(&data).contains(&id) {
+    if !is_joint || !path.exists() || local_nodes::ids(&data).contains(&id) {
         return Ok(None);
     }
     let mut files = MemberFiles::read(&path)?;
     Ok(files.remove(id)?.then_some(files))
-}
-
-/// Says so if too few of the previous voters are left to endorse the new ones.
-async fn warn_if_unendorsed(client: &Client) {
-    let poll = Poll::new(PAUSE, ENDORSEMENT);
-    loop {
-        let Ok(view) = leader::best_view(client).await else {
-            return;
-        };
-        let unlinked = tokio::time::timeout(
-            RESPONSE,
-            client.fetch_from(view.position, &cluster::Unlinked::new()),
-        )
-        .await;
-        if !matches!(unlinked, Ok(Ok(unlinked)) if !unlinked.voters.is_empty()) {
-            return;
-        }
-        if !poll.again().await {
-            return errln!(
-                "warning: the new voters lack an endorsement, so new bills don't verify. If `{}` still says so, a \
-                 majority of the admins run: {}",
-                printed("status"),
-                printed("member endorse")
-            );
-        }
-    }
-}
-
-/// Advice for a new member of an upgraded cluster, whose genesis doesn't say that snapshots are certified.
-async fn certified_only(client: &Client, data: &Path, id: u64) -> Option<String> {
-    let is_older = identity::load_genesis(data).ok()?.rules() < Some(ledger::checkpoint::RULES);
-    (is_older && leader::best_view(client).await.ok()?.status.checkpoints.required).then(|| {
-        format!("Before starting it, create the empty file node-{id}/certified-only in its data directory, so that it refuses uncertified snapshots.")
-    })
-}
-
-/// In a jointly founded cluster, names the admin key that a removed node's party still has. Only the genesis
-/// pairs nodes with admins, so a later key can only be a candidate.
-async fn remaining_admin(client: &Client, data: &Path, id: u64) -> Option<String> {
-    let genesis = identity::load_genesis(data)
-        .ok()
-        .filter(|genesis| genesis.is_joint())?;
-    // This request also lists the admins, and unlike `access.list` it needs no token.
-    let admins = match client.fetch(0, &cluster::Unlinked::new()).await {
-        Ok(unlinked) => Vec::from_iter(unlinked.admins),
-        Err(_) => genesis.admins.clone(),
-    };
-    let mut founders = genesis.nodes.iter().zip(&genesis.admins);
-    let later: Vec<String> = admins
-        .iter()
-        .filter(|key| !genesis.admins.contains(key))
-        .map(key_x)
-        .collect();
-    let (found, key) = match founders.find(|((node, _), key)| *node == id && admins.contains(key)) {
-        Some((_, key)) => (
-            format!("Its party still has the admin key {}", key_x(key)),
-            key_x(key),
-        ),
-        None if later.is_empty() => return None,
-        None => (
-            format!(
-                "Its party may still have an admin key, one of: {}",
-                later.join(", ")
-            ),
-            "KEY".to_owned(),
-        ),
-    };
-    Some(format!(
-        "{found}. Its roles remain too. If the party is leaving, a majority of the admins run: {}",
-        ::causes::Command::new("call access.replaceKey")
-            .parameter("old", key)
-            .option("key", "data/admin.key")
-            .printed()
-    ))
-}
-
-/// The state in Raft's membership that a change should lead to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Membership {
-    Member,
-    Voter,
-    Gone,
-}
-
-impl Membership {
-    fn reached(self, status: &Status, id: u64) -> bool {
-        let is_voter = status.voters.contains(&id);
-        let is_learner = status.learners.contains(&id);
-        match self {
-            Self::Member => is_voter || is_learner,
-            Self::Voter => is_voter,
-            Self::Gone => !is_voter && !is_learner,
-        }
-    }
-}
-
-/// The key that a member has in the ledger.
-async fn registered_key(client: &Client, id: u64) -> Result<ledger::PublicKey, Failure> {
-    let status = leader::wait(client).await?.status;
-    let x = status.member(id).map(|member| &member.key);
-    let x = x.ok_or_else(|| Failure::Refused(ChangeRefusal::UnknownNode { node: id }.to_string()))?;
-    parse_key_x(x).map_err(Failure::Broken)
-}
-
-/// Transfers leadership to `id`, and succeeds once a majority has confirmed that it leads. A retry is safe,
-/// because it first checks which node leads by then.
-async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), Failure> {
-    let view = leader::wait(client).await?;
-    if view.status.leader != Some(id) {
-        check_links_of_successor(client, &view, id).await?;
-    }
-
-    let mut status = view.status;
-    let mut attempts = 0;
-    while let Some(current) = status.leader.filter(|leader| *leader != id) {
-        let term = status.term;
-        let failure = match order(client, data, current, AdminTask::Transfer { to: id }).await {
-            // This is the error if `id` doesn't lead afterwards.
-            Ok(_) => Failure::Refused(format!(
-                "node {id} did not win the election, or lost leadership at once"
-            )),
-            Err(failure @ (Failure::Refused(_) | Failure::Unavailable(_))) => failure,
-            Err(failure) => return Err(failure),
-        };
-        attempts += 1;
-        status = leader::wait(client).await?.status;
-        // A refusal is final, unless an election may have caused it.
-        let is_final = matches!(failure, Failure::Refused(_)) && status.term == term;
-        if status.leader != Some(id) && (is_final || attempts == TRANSFERS) {
-            return Err(failure);
-        }
-    }
-    if json {
-        return client::print(&json!({ "leader": id }), false);
-    }
-    outln!("node {id} leads");
-    Ok(())
-}
-
-/// Refuses a successor that would cut a working voter off, because both only dial out. It would soon hand the
-/// leadership back.
-async fn check_links_of_successor(client: &Client, view: &leader::View, id: u64) -> Result<(), Failure> {
-    let dial_outs = dial_out::ask(client, 0..client.len()).await;
-    let Some(Some(body)) = dial_outs.get(&id) else {
-        return Ok(());
-    };
-    let Ok(successor) = Status::deserialize(body) else {
-        return Ok(());
-    };
-
-    for voter in &view.status.voters {
-        let is_working = matches!(dial_outs.get(voter), Some(Some(_)));
-        let is_unlinked = successor
-            .member(*voter)
-            .is_some_and(|member| member.unreachable.is_some());
-        if is_working && is_unlinked {
-            return Err(Failure::Refused(format!(
-                "nodes {id} and {voter} only dial out, so they have no link with each other; choose a node that accepts connections"
-            )));
-        }
-    }
-    Ok(())
-}
-
-/// Finds node `id` among the client's addresses.
-async fn find(client: &Client, id: u64) -> Result<leader::View, Failure> {
-    let poll = Poll::new(PAUSE, RESPONSE);
-    loop {
-        let views = leader::views(client).await?;
-        let all_responded = views.iter().all(Result::is_ok);
-        let responding = Vec::from_iter(views.iter().flatten().map(|view| view.position));
-        if let Some(view) = views.into_iter().flatten().find(|view| view.status.node == id) {
-            return Ok(view);
-        }
-        if all_responded || !poll.again().await {
-            if let Some(Some(_)) = dial_out::ask(client, responding).await.get(&id) {
-                return Err(Failure::Usage(format!(
-                    "this command must reach node {id}, which only dials out; run it on that node's host"
-                )));
-            }
-            return Err(Failure::Unavailable(format!("node {id} did not respond")));
-        }
-    }
-}
-
-/// Signs an admin command and sends it to node `id`. It is repeated only if the node has certainly not
-/// executed it.
-pub(super) async fn order(client: &Client, data: &Path, id: u64, task: AdminTask) -> Result<Obeyed, Failure> {
-    let genesis = identity::load_genesis(data)?;
-    let key = identity::read_key(&identity::admin_key_path(data))?;
-    let poll = Poll::new(PAUSE, TIMEOUT);
-    let notice = WaitNotice::new();
-    loop {
-        let view = find(client, id).await?;
-        let order = admin::order(&key, genesis.cluster(), &view, task)?;
-        let response = client.request(view.position, &order).await?;
-        let response = response.map_err(|why| Failure::Unavailable(format!("node {id}: {why}")))?;
-        // A new cluster has no genesis until its first election, and the ledger's time jumps after an outage.
-        let is_temporary = matches!(response.code(), "no_leader" | "expired" | "busy");
-        if !is_temporary || !poll.again().await {
-            return Ok(response.parse(cluster::Order::NAME)?);
-        }
-        notice.on(&format!("node {id}: {}", response.message()));
-    }
-}
-
-/// Waits until Raft's membership reflects the change.
-async fn wait(client: &Client, id: u64, goal: Membership) -> Result<(), Failure> {
-    let poll = Poll::new(PAUSE, TIMEOUT);
-    let notice = WaitNotice::new();
-    loop {
-        // Until the change is committed, stopping a node may still stop the cluster. A node without a log
-        // knows no members at all.
-        if let Ok(leader::View { status, .. }) = leader::best_view(client).await
-            && goal.reached(&status, id)
-            && !status.changing
-            && !status.voters.is_empty()
-        {
-            return Ok(());
-        }
-        if !poll.again().await {
-            return Err(Failure::Unavailable(format!("node {id}: {ORDERED}")));
-        }
-        notice.on(&format!("node {id}: {ORDERED}"));
-    }
 }
 
 async fn list(client: &Client, json: bool) -> Result<(), Failure> {
@@ -552,19 +320,4 @@ async fn list(client: &Client, json: bool) -> Result<(), Failure> {
         }
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_nodes_membership_is_read_from_the_status() {
-        let status = leader::example_status(&json!({"voters": [1, 2], "learners": [3]}));
-        let places = [Membership::Member, Membership::Voter, Membership::Gone];
-        let reached = |id| places.map(|place| place.reached(&status, id));
-        assert_eq!(reached(1), [true, true, false]);
-        assert_eq!(reached(3), [true, false, false]);
-        assert_eq!(reached(4), [false, false, true]);
-    }
 }

@@ -1,51 +1,41 @@
 //! `gridseal node`: one node in this process.
 
-mod disk_location;
-mod encryption;
-mod fd_reserve;
-mod file_monitor;
-pub(super) mod founding;
-mod host_monitor;
-mod join;
-mod listen;
-pub(super) mod log_filter;
-pub(super) mod log_queue;
-mod owners;
-mod resources;
+mod encryption_flags;
+mod join_options;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ::causes::{complete, printed};
+use admin::cluster_file::openness;
+use admin::{cards, local_nodes, ownership};
+use causes::{Failure, complete, printed};
 use clap::Args;
 use config::identity::{
     Identity, gateway_key_path, has_permit, host_certificate, load_lineage, load_time_zone, node_dir,
     node_key_path,
 };
 use config::{Cluster, HttpsFiles, Member};
+use host::fd_reserve::{ReservingNetwork, raise_descriptors};
+use host::file_monitor::{MemberMonitor, Watched};
+use host::host_monitor::HostMonitor;
+use host::log_queue::LogQueue;
+use host::owners::Owners;
+use host::startup::{is_unused, start};
+use host::{disk_location, listen, log_filter};
 use raft::{BoxFuture, FileDisk};
-use rustix::process::{Resource, getrlimit, setrlimit};
+use server::base::seams::{Seams, SystemClock, SystemEntropy};
+use server::byzantine::{ByzantineConfig, Misbehaviour};
+use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
+use server::start::{Home, NodeConfig, NodeOptions, commands_of_stop};
 use tokio::io::AsyncReadExt as _;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use self::encryption::EncryptionFlags;
-use self::fd_reserve::ReservingNetwork;
-use self::file_monitor::{MemberMonitor, Watched};
-use self::founding::Founding;
-use self::host_monitor::HostMonitor;
-use self::join::Join;
-use self::log_queue::LogQueue;
-use self::owners::Owners;
-use super::printed_commands::quoted;
-use super::support::cluster_file::openness;
-use super::support::{cards, cluster_file, ownership};
-use super::{ClusterPaths, Failure};
-use server::base::seams::{Seams, SystemClock, SystemEntropy};
-use server::byzantine::{ByzantineConfig, Misbehaviour};
-use server::cluster::restored;
-use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
-use server::start::{Home, NodeConfig, NodeOptions, StartError, commands_of_stop};
+use self::encryption_flags::EncryptionFlags;
+use self::join_options::Join;
+use super::ClusterPaths;
+use super::support::cluster_paths;
+use super::support::founding_permit::Founding;
 
 /// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must
 /// raise its alarm.
@@ -110,7 +100,7 @@ impl Node {
 
     fn find_id(&self) -> Result<u64, Failure> {
         let data = &self.place.data;
-        let why = match (self.named_id, &cards::local_ids(data)[..]) {
+        let why = match (self.named_id, &local_nodes::ids(data)[..]) {
             (Some(id), _) | (None, &[id]) => return Ok(id),
             (None, []) if cards::node_key(data).is_some() => {
                 format!(
@@ -173,7 +163,7 @@ impl Node {
 
         let id = self.id;
         let disk = self.disk_directory();
-        let node = start(id, settings, seams, &disk).await?;
+        let node = start(settings.options, settings.config, seams, &disk).await?;
         if let Some(channel) = parent.channel {
             node.gateway().enable_fault_injection(channel);
         }
@@ -196,19 +186,22 @@ impl Node {
     /// Reads and checks the cluster file, the keys and the certificates.
     async fn load_settings(&self) -> Result<Settings, Failure> {
         let data = &self.place.data;
-        let (cluster, cluster_file) = cluster_file::of(&self.place)?;
+        let (cluster, cluster_file) = cluster_paths::of(&self.place)?;
         let file = cluster_file.as_deref();
         let member = self.find_member(&cluster)?.clone();
 
         let identity = Identity::load(data, self.id, &cluster)?;
         openness::check_reads(&cluster, &identity.genesis)?;
-        super::recover::check_finished(&self.place, &identity.genesis)?;
+        cluster_paths::check_finished(&self.place, &identity.genesis)?;
         warn_of_unspecified_addresses(&cluster);
 
         // Note the generated key's state before it is loaded, so that a renewal in between is not missed.
         let generated_files = host_certificate::generated_files(data, self.id);
         let mut generated_key = Watched::new([generated_files.key.clone()]);
-        let (encryption, https_files) = self.encryption.load((&cluster, file), data, &identity)?;
+        let (encryption, https_files) =
+            self.encryption
+                .overrides()
+                .load((&cluster, file), data, &identity)?;
         if https_files != Some(generated_files) {
             generated_key = Watched::default();
         }
@@ -398,35 +391,6 @@ fn install_handler(kind: SignalKind) -> Result<Signal, Failure> {
     signal(kind).map_err(|error| Failure::Broken(format!("can't install a signal handler: {error}")))
 }
 
-/// Starts the node on its disk, which is first marked as restored if it is a copy.
-async fn start(
-    id: u64,
-    settings: Settings,
-    seams: Seams,
-    disk: &Path,
-) -> Result<server::start::Node, Failure> {
-    let unusable = |error: std::io::Error| Failure::Broken(format!("{}: {error}", disk.display()));
-    if let Some(state) =
-        disk_location::detect_copy(disk, settings.config.genesis.development).map_err(unusable)?
-    {
-        restored::mark(Arc::clone(&seams.disk), state)
-            .await
-            .map_err(unusable)?;
-    }
-
-    let node = server::start::start(settings.options, settings.config, seams)
-        .await
-        .map_err(|error| not_started(&error, id, disk))?;
-    disk_location::stamp(disk).map_err(unusable)?;
-    Ok(node)
-}
-
-/// Whether no node has run on this disk, which may be a mount point.
-fn is_unused(disk: &Path) -> bool {
-    let mut entries = std::fs::read_dir(disk).into_iter().flatten().flatten();
-    entries.all(|entry| entry.file_name() == "lost+found")
-}
-
 /// Ends the process even if printing the reason blocks, so that its supervisor restarts it.
 #[expect(clippy::disallowed_methods, reason = "the runtime ends first")]
 fn exit_soon(code: u8) {
@@ -434,75 +398,6 @@ fn exit_soon(code: u8) {
         std::thread::sleep(LAST_LINES);
         std::process::exit(code.into())
     });
-}
-
-/// Converts a startup error. Those that the user can fix, such as wrong settings or a port in use, become
-/// usage errors.
-fn not_started(error: &StartError, node: u64, directory: &Path) -> Failure {
-    let why = complete(&error.to_string(), &commands_of_stop(node));
-    match error {
-        StartError::Raft(raft::StartError::Locked(_)) => Failure::Usage(format!(
-            "{}: another process runs this node; stop it first, or use another directory with --data DIR",
-            directory.display()
-        )),
-        StartError::LostDisk(_) => Failure::Usage(format!("{}: {why}", directory.display())),
-        StartError::OtherGeneration { found, expected } if found > expected => Failure::Usage(format!(
-            "{}: the disk belongs to generation {found} of the cluster; copy the generation.json that `{recover}` wrote into the data directory",
-            directory.display(),
-            recover = printed("recover")
-        )),
-        StartError::OtherGeneration { .. } => {
-            let disk = quoted(&directory.display().to_string());
-            Failure::Usage(format!(
-                "{}: {error}. Move it away, and the node gets the recovered ledger from the others: mv {disk} {disk}.old",
-                directory.display()
-            ))
-        }
-        StartError::Listen { addr, source } if is_foreign(source) => unbindable(error, "bind_api", addr),
-        StartError::Raft(raft::StartError::Listen { addr, source }) if is_foreign(source) => {
-            unbindable(error, "bind_peer", addr)
-        }
-        StartError::UnknownNode { .. }
-        | StartError::MissingFounder { .. }
-        | StartError::Listen { .. }
-        | StartError::Raft(raft::StartError::Listen { .. } | raft::StartError::Config(_)) => {
-            Failure::Usage(why)
-        }
-        _ => Failure::Broken(why),
-    }
-}
-
-/// Whether listening failed because the address isn't this host's, or its name doesn't resolve here.
-fn is_foreign(error: &std::io::Error) -> bool {
-    error.kind() == std::io::ErrorKind::AddrNotAvailable
-        || (error.raw_os_error().is_none() && error.kind() != std::io::ErrorKind::AddrInUse)
-}
-
-fn unbindable(error: &StartError, option: &str, address: &str) -> Failure {
-    let port = address.rsplit(':').next().unwrap_or_default();
-    Failure::Usage(format!(
-        "{error}. If others reach this host at an address that isn't its own, as behind NAT, set {option} = \"0.0.0.0:{port}\" in this \
-         node's [[node]] section of the cluster file. The options are bind_api for the API and bind_peer for the peers"
-    ))
-}
-
-/// Raises the file descriptor limit as far as allowed, because each client connection needs one.
-fn raise_descriptors() {
-    const ENOUGH: u64 = 8_192;
-    /// macOS has no hard limit, but may refuse a soft limit above its `OPEN_MAX`.
-    const WITHOUT_HARD_LIMIT: u64 = 10_240;
-    let mut limit = getrlimit(Resource::Nofile);
-    limit.current = limit.maximum.or(limit.current.max(Some(WITHOUT_HARD_LIMIT)));
-    if let Err(error) = setrlimit(Resource::Nofile, limit) {
-        tracing::warn!(%error, "can't raise the file descriptor limit");
-    }
-    let limit = getrlimit(Resource::Nofile).current;
-    if limit.is_some_and(|limit| limit < ENOUGH) {
-        tracing::warn!(
-            ?limit,
-            "low file descriptor limit: connections are refused when it is reached; raise the limit (ulimit -n)"
-        );
-    }
 }
 
 /// Discards standard input until it is closed.

@@ -2,25 +2,28 @@
 
 use std::ops::Range;
 
-use ::causes::{Command, printed};
+use calls::ppas;
+use causes::{Command, Failure, printed};
 use clap::Args;
+use formatting::quantity;
 use ledger::model::contract::WHOLE_SHARE;
+use ppa::conflicts::{self, Effect};
+use ppa::limit::Limit;
+use ppa::pool::{Admission, Newcomer, Sharing};
+use ppa::session::Session;
+use ppa::waiting::{self, Kind, NewPpa, Request};
+use ppa::wording::how_to_replace;
 use protocol::Call as _;
 use protocol::request::contract::{self, Priority};
 use protocol::response::books::contract::{Offer, WrittenContract};
 use protocol::response::books::ppa::{Ppa, Version};
+use terminal::text::{self, say};
+use terminal::{cents, kwh};
 
-use super::conflicts::{self, Effect};
-use super::figures::Limit;
-use super::pool::{Admission, Newcomer, Sharing};
-use super::session::{Options, Session};
-use super::waiting::{self, Kind, NewPpa, Request};
-use super::wording::{self, cents, how_to_replace, kwh, say};
+use super::options::Options;
 use super::{place, resealing};
 use crate::cli::printed_commands::quoted;
-use crate::cli::support::ppas;
-use crate::cli::{Failure, text};
-use formatting::quantity;
+use crate::cli::support::id::parse_id;
 
 /// Add a PPA, behind all others of its seller and its buyer in the merit order.
 ///
@@ -31,13 +34,13 @@ use formatting::quantity;
 #[derive(Debug, Args)]
 pub(super) struct Add {
     /// A name for the PPA, which bills show.
-    #[arg(value_parser = wording::id)]
+    #[arg(value_parser = parse_id)]
     id: String,
     /// The asset that delivers.
-    #[arg(long, value_name = "ASSET", value_parser = wording::id)]
+    #[arg(long, value_name = "ASSET", value_parser = parse_id)]
     seller: String,
     /// The asset that pays.
-    #[arg(long, value_name = "ASSET", value_parser = wording::id)]
+    #[arg(long, value_name = "ASSET", value_parser = parse_id)]
     buyer: String,
     /// The most that it delivers in each epoch, such as 5kWh, or a power such as 20kW.
     #[arg(long, value_parser = Limit::parse, allow_hyphen_values = true)]
@@ -72,7 +75,7 @@ impl Add {
             return Err(Failure::Usage("--share needs --delivery shared".to_owned()));
         }
 
-        let session = Session::open(&self.options).await?;
+        let session = self.options.open().await?;
         let calendar = &session.calendar;
         let given = session.date()?;
         let end = self.to.as_deref().map(|to| calendar.read("to", to)).transpose()?;

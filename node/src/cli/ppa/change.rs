@@ -2,24 +2,25 @@
 
 use std::slice;
 
-use ::causes::{Command, complete, printed};
+use causes::{Command, Failure, complete, printed};
 use clap::{ArgGroup, Args};
+use formatting::quantity;
 use gridseal_client::ApiResponse;
+use ppa::conflicts::{self, Effect};
+use ppa::limit::Limit;
+use ppa::session::Session;
+use ppa::waiting::{Kind, Request};
 use protocol::Call as _;
 use protocol::request::contract::Replace;
 use protocol::response::books::contract::WrittenContract;
 use protocol::response::books::ppa::{Ppa, Version};
 use protocol::response::books::write::Pending;
+use terminal::text::{self, say};
+use terminal::{cents, kwh};
 
-use super::conflicts::{self, Effect};
-use super::figures::Limit;
-use super::session::{Options, Session};
-use super::waiting::{Kind, Request};
-use super::wording::{cents, kwh, say};
+use super::options::Options;
 use super::{resealing, rivals};
 use crate::cli::printed_commands::quoted;
-use crate::cli::{Failure, text};
-use formatting::quantity;
 
 /// The length of an id, in characters.
 const LONGEST_ID: usize = 128;
@@ -50,7 +51,7 @@ pub(super) struct Change {
 
 impl Change {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = Session::open(&self.options).await?;
+        let session = self.options.open().await?;
         let ppa = session.existing(&self.id).await?;
         let calendar = &session.calendar;
         let lifetime = ppa.lifetime();

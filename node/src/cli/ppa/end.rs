@@ -2,20 +2,20 @@
 
 use std::slice;
 
-use ::causes::Command;
+use causes::{Command, Failure};
 use clap::Args;
 use ledger::model::contract::Change;
+use ppa::conflicts::{self, Effect};
+use ppa::waiting::{Kind, Request};
+use ppa::wording::how_to_replace;
 use protocol::Call as _;
 use protocol::request::contract::Cancel;
 use protocol::response::books::contract::WrittenContract;
 use protocol::response::books::ppa::Ppa;
+use terminal::text::say;
 
-use super::conflicts::{self, Effect};
+use super::options::Options;
 use super::resealing;
-use super::session::{Options, Session};
-use super::waiting::{Kind, Request};
-use super::wording::{how_to_replace, say};
-use crate::cli::Failure;
 use crate::cli::printed_commands::quoted;
 
 /// End a PPA, so that it delivers nothing from a date on. With --from start, it never delivered.
@@ -34,7 +34,7 @@ pub(super) struct End {
 
 impl End {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = Session::open(&self.options).await?;
+        let session = self.options.open().await?;
         let ppa = session.existing(&self.id).await?;
         let calendar = &session.calendar;
         if let Some(to) = &self.to {

@@ -2,30 +2,30 @@
 
 use std::collections::BTreeMap;
 
-use ::causes::{Command, printed};
+use calls::epoch_clock::EpochClock;
+use calls::{ppas, refusals};
+use causes::{Command, Failure, printed};
 use clap::Args;
 use gridseal_client::Client;
 use ledger::Role;
 use ledger::model::contract::Change;
+use ppa::calendar::Calendar;
+use ppa::generated::{Origin, UNLIMITED};
+use ppa::merit_order::{later_orders, ranked};
+use ppa::pool::{self, Sharing};
+use ppa::rights;
+use ppa::waiting::{self, Kind, Waiting};
+use ppa::wording::names;
 use proofs::table;
 use protocol::request::{access, asset};
 use protocol::response::books::ppa::{Ppa, Version};
-use terminal::outln;
+use terminal::text::{self, say};
+use terminal::{cents, kwh, outln};
 
-use super::calendar::Calendar;
-use super::generated::{Origin, UNLIMITED};
-use super::order::{later_orders, ranked};
-use super::pool::{self, Sharing};
-use super::rights;
-use super::session::TIMEOUT;
-use super::waiting::{self, Kind, Waiting};
-use super::wording::{cents, kwh, names, say};
+use super::options::TIMEOUT;
 use crate::cli::printed_commands::quoted;
 use crate::cli::support::client::{Connection, print};
-use crate::cli::support::epoch_clock::EpochClock;
-use crate::cli::support::ppas;
-use crate::cli::zone::ZoneOption;
-use crate::cli::{Failure, refusals, text};
+use crate::cli::support::zone::ZoneOption;
 
 /// Each column's heading, and whether it is aligned to the right.
 const COLUMNS: [(&str, bool); 11] = [

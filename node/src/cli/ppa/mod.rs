@@ -4,29 +4,18 @@
 //! earlier decision or conflict with a request that still waits.
 
 mod add;
-mod booked;
-mod calendar;
 mod change;
-mod conflicts;
 mod end;
-mod figures;
-mod generated;
 mod list;
+mod options;
 mod order;
 mod place;
-mod pool;
 mod resealing;
-mod rights;
 mod rivals;
-mod session;
-mod waiting;
-pub(super) mod wording;
 
+use causes::Failure;
 use clap::{Args, Subcommand};
-
-pub(super) use self::pool::Sharing;
-pub(super) use self::rights::KeyRights;
-use super::{Failure, text};
+use terminal::text;
 
 /// Add, change, end, order and list PPAs: the contracts under which a seller delivers energy to a buyer.
 ///

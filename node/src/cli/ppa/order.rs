@@ -1,24 +1,24 @@
 //! `gridseal ppa order`: sets the merit order of a seller's sales.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
-
-use ::causes::{Command, printed};
+use calls::ppas;
+use causes::{Command, Failure, printed};
 use clap::Args;
+use ppa::booked::Booked;
+use ppa::conflicts::{self, Effect};
+use ppa::merit_order::{changed_rank, is_set, is_set_from, later_orders, ranked, span, split_pool};
+use ppa::session::Session;
+use ppa::waiting::{Kind, Request};
+use ppa::wording::names;
 use protocol::Call as _;
 use protocol::request::meritorder::Set;
 use protocol::response::books::contract::Contract;
 use protocol::response::books::ppa::Ppa;
+use terminal::text::say;
 
-use super::booked::Booked;
-use super::conflicts::{self, Effect};
+use super::options::Options;
 use super::resealing;
-use super::session::{Options, Session};
-use super::waiting::{Kind, Request};
-use super::wording::{self, names, say};
-use crate::cli::Failure;
 use crate::cli::printed_commands::quoted;
-use crate::cli::support::ppas;
+use crate::cli::support::id::parse_id;
 
 /// Set a seller's merit order: which PPAs are served first when its energy isn't enough for all.
 ///
@@ -27,10 +27,10 @@ use crate::cli::support::ppas;
 #[derive(Debug, Args)]
 pub(super) struct Order {
     /// The asset that sells.
-    #[arg(value_parser = wording::id)]
+    #[arg(value_parser = parse_id)]
     seller: String,
     /// Its PPAs, the first to be served first.
-    #[arg(value_name = "ID", required = true, value_parser = wording::id)]
+    #[arg(value_name = "ID", required = true, value_parser = parse_id)]
     ids: Vec<String>,
     #[command(flatten)]
     options: Options,
@@ -38,7 +38,7 @@ pub(super) struct Order {
 
 impl Order {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = Session::open(&self.options).await?;
+        let session = self.options.open().await?;
         let calendar = &session.calendar;
         let given = session.date()?;
         let seller = quoted(&self.seller);
@@ -177,99 +177,4 @@ pub(super) fn command(session: &Session<'_>, seller: &str, ids: &[&str], from: u
     }
 
     format!("  {}", order.printed())
-}
-
-/// The epochs from the first start to the last end of those that aren't void.
-fn span(ppas: &[&Ppa]) -> Range<u64> {
-    let lifetimes = ppas
-        .iter()
-        .map(|ppa| ppa.lifetime())
-        .filter(|lifetime| !lifetime.is_empty());
-    lifetimes
-        .reduce(|a, b| a.start.min(b.start)..a.end.max(b.end))
-        .unwrap_or_default()
-}
-
-/// Whether the PPAs have this order in an epoch, without a tie.
-fn is_set(order: &[&Ppa], epoch: u64) -> bool {
-    order.is_sorted_by(|a, b| a.priority_in(epoch) < b.priority_in(epoch))
-}
-
-fn is_set_from(order: &[&Ppa], first: u64) -> bool {
-    changes(order, first)
-        .into_iter()
-        .all(|epoch| is_set(order, epoch))
-}
-
-/// The PPAs in the merit order of an epoch.
-pub(super) fn ranked<'a>(ppas: &[&'a Ppa], epoch: u64) -> Vec<&'a Ppa> {
-    let mut ranked = ppas.to_vec();
-    ranked.sort_by_key(|ppa| (ppa.priority_in(epoch), ppa.current.age));
-    ranked
-}
-
-/// This epoch, and the later ones in which a priority changes.
-fn changes(ppas: &[&Ppa], first: u64) -> BTreeSet<u64> {
-    ppas.iter()
-        .flat_map(|ppa| &ppa.priorities)
-        .map(|dated| dated.valid_from.max(first))
-        .collect()
-}
-
-/// The epochs after this one in which the order changes.
-pub(super) fn later_orders(ppas: &[&Ppa], first: u64) -> impl Iterator<Item = u64> {
-    let ids = |epoch| ranked(ppas, epoch).into_iter().map(Ppa::id);
-    changes(ppas, first)
-        .into_iter()
-        .filter(move |epoch| *epoch > first && ids(*epoch).ne(ids(epoch - 1)))
-}
-
-/// Two PPAs that share in a pool, which any order splits.
-pub(super) fn split_pool<'a>(ppas: &[&'a Ppa], first: u64) -> Option<[&'a str; 2]> {
-    let mut epochs = changes(ppas, first);
-    epochs.extend(ppas.iter().map(|ppa| ppa.lifetime().start.max(first)));
-
-    epochs.into_iter().find_map(|epoch| {
-        let mut pools = BTreeMap::new();
-        ppas.iter()
-            .filter(|ppa| ppa.overlaps(&(epoch..epoch + 1)))
-            .find_map(|ppa| {
-                let pool = (ppa.priority_in(epoch), ppa.current.fields.share?.is_some());
-                Some([pools.insert(pool, ppa.id())?, ppa.id()])
-            })
-    })
-}
-
-/// Describes a sale that would change places with another seller's PPA of its buyer, since priorities count
-/// across sellers.
-async fn changed_rank(session: &Session<'_>, wanted: &[&Ppa], first: u64) -> Result<Option<String>, Failure> {
-    for (sale, priority) in wanted.iter().zip(1i64..) {
-        let [seller, buyer] = sale.roles();
-        let lifetime = sale.lifetime();
-        let epochs = first.max(lifetime.start)..lifetime.end;
-        let competes = |ppa: &Ppa| ppa.current.fields.delivery != "firm" && ppa.overlaps(&epochs);
-        let stays = changes(&[sale], first)
-            .into_iter()
-            .all(|epoch| sale.priority_in(epoch) == priority);
-        if stays || !competes(sale) {
-            continue;
-        }
-        for rival in ppas::of(&session.client, Some(buyer)).await? {
-            if rival.roles()[1] != buyer || rival.roles()[0] == seller || !competes(&rival) {
-                continue;
-            }
-            let common = epochs.start.max(rival.lifetime().start)..epochs.end.min(rival.lifetime().end);
-            let moves = |epoch: &u64| {
-                let theirs = rival.priority_in(*epoch);
-                sale.priority_in(*epoch).cmp(&theirs) != priority.cmp(&theirs)
-            };
-            if changes(&[sale, &rival], common.start).range(common).any(moves) {
-                let [buyer, own, other] = [buyer, sale.id(), rival.id()].map(quoted);
-                return Ok(Some(format!(
-                    "change whether {buyer} buys first under {own} or under another seller's {other}"
-                )));
-            }
-        }
-    }
-    Ok(None)
 }

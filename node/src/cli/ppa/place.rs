@@ -1,12 +1,14 @@
 //! Tells which PPAs are served before a new one, and how to change that.
 
-use ::causes::{Command, printed};
+use causes::{Command, printed};
+use ppa::merit_order::{later_orders, ranked, split_pool};
+use ppa::pool::{self, Sharing};
+use ppa::session::Session;
+use ppa::wording::{how_to_replace, listed, names};
 use protocol::response::books::ppa::Ppa;
+use terminal::text::say;
 
-use super::order::{self, later_orders, ranked, split_pool};
-use super::pool::{self, Sharing};
-use super::session::Session;
-use super::wording::{how_to_replace, listed, names, say};
+use super::order;
 use crate::cli::printed_commands::quoted;
 
 /// `all` are the PPAs of its seller and its buyer, each once.

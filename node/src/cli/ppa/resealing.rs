@@ -2,14 +2,13 @@
 
 use std::ops::Range;
 
+use calls::seal_right;
+use ppa::booked::Booked;
+use ppa::session::Session;
 use proofs::bill::MOST_EPOCHS;
 use proofs::epoch_text;
 use protocol::response::books::contract::ContractFields;
-
-use super::booked::Booked;
-use super::session::Session;
-use super::wording::say;
-use crate::cli::support::seal_right;
+use terminal::text::say;
 
 /// Advises on a PPA whose terms have changed in these epochs. Returns whether that may change a bill.
 pub(super) async fn advise(session: &Session<'_>, ppa: &ContractFields, changed: Range<u64>) -> bool {

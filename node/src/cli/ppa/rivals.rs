@@ -1,11 +1,12 @@
 //! Warns that a waiting change shows its price to the third parties who must approve it.
 
+use calls::ppas;
+use ppa::session::Session;
+use ppa::wording::names;
 use protocol::response::books::ppa::Ppa;
 use protocol::response::books::write::Pending;
-
-use super::session::Session;
-use super::wording::{cents, names, say};
-use crate::cli::support::ppas;
+use terminal::cents;
+use terminal::text::say;
 
 /// The time that the suggested date leaves the other side for its approval.
 const WEEK_MS: u64 = 7 * 86_400_000;

@@ -3,7 +3,6 @@
 //! Nothing is changed before the plan has been printed and confirmed, and no data is deleted: the old files
 //! move into a subdirectory of each disk, which may be a mount point.
 
-mod cluster_check;
 mod survey;
 mod wording;
 
@@ -13,7 +12,7 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ::causes::{Accepted, Cause as _, Command, Report, printed};
+use ::causes::{Accepted, Cause as _, Command, Failure, Report, at, printed};
 use admin::recovery::kept::Kept;
 use admin::recovery::losses::LostActions;
 use admin::recovery::members::{self, KeyOrigin, PlannedVoter};
@@ -21,7 +20,8 @@ use admin::recovery::repeat::{self, Interrupted};
 use admin::recovery::request::Request;
 use admin::recovery::revived::RevivedKeys;
 use admin::recovery::swap::{self, Swap};
-use admin::recovery::{Options, plan};
+use admin::recovery::{Options, cluster_check, plan};
+use admin::{cluster_file, disk_source, local_nodes, member_files};
 use clap::Args;
 use config::Cluster;
 use config::identity::{self, os_entropy};
@@ -29,13 +29,12 @@ use ed25519_dalek::SigningKey;
 use ledger::log::generation::{Lineage, Member, Recovery};
 use ledger::{Digest, Genesis, NodeId, PublicKey};
 use raft::FileDisk;
-use terminal::{errln, outln};
+use server::cluster::recovery::Source;
+use terminal::{causes, errln, outln, text};
 
 use self::survey::Survey;
-use super::support::local_nodes::{self, at};
-use super::support::{cluster_file, disk_source as source, member_files};
-use super::{ClusterPaths, Failure, causes, text};
-use server::cluster::recovery::Source;
+use super::ClusterPaths;
+use super::support::cluster_paths::{self, check_finished};
 
 /// Start a new generation of the cluster from a backup, or from a surviving node after a majority was lost.
 ///
@@ -97,8 +96,9 @@ impl Recover {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let data = &self.place.data;
         let from = self.from.as_deref().unwrap_or(data);
-        cluster_check::has_certificates(&self.place, from)?;
-        let (cluster, _) = cluster_file::of(&self.place)?;
+        let file = cluster_paths::path_of(&self.place).unwrap_or_else(|| cluster_file::HERE.into());
+        cluster_check::has_certificates(file, from)?;
+        let (cluster, _) = cluster_paths::of(&self.place)?;
         let genesis_file = [data, from]
             .map(identity::genesis_path)
             .into_iter()
@@ -140,7 +140,7 @@ impl Recover {
         let mut locks = swap::lock_all(&disks).await?;
         // Another recovery may have held the locks until a moment ago.
         check_finished(&self.place, &genesis)?;
-        let (path, image) = source::open(from, &genesis).await?;
+        let (path, image) = disk_source::open(from, &genesis).await?;
         let survivor = image.owner().node;
         let current = identity::load_lineage(data, &genesis).unwrap_or_default();
         let source = Source::load_knowing(image, &genesis, current.clone())
@@ -184,7 +184,7 @@ impl Recover {
                 .keys()
                 .map(|node| format!("Node {node} is still running; stop it.")),
         );
-        warnings.extend(source::loss_warning(&path).await?);
+        warnings.extend(disk_source::loss_warning(&path).await?);
         warnings.extend(
             source
                 .warning()
@@ -279,7 +279,7 @@ impl Recover {
             return Err(at(data)(format!(
                 "an earlier recovery was interrupted, and these options don't match it; nothing was changed. First finish it with \
                  `{}`",
-                cluster_file::at_place(Command::new("recover"), &self.place).printed()
+                cluster_paths::at_place(Command::new("recover"), &self.place).printed()
             )));
         }
 
@@ -492,7 +492,7 @@ impl Recover {
                     .then(|| format!("{} is missing: {use_}. Put it back.", path.display())),
             );
         }
-        let here = |words| cluster_file::at_place(Command::new(words), &self.place).printed();
+        let here = |words| cluster_paths::at_place(Command::new(words), &self.place).printed();
         let up = if genesis.development {
             format!("`{}`, or ", here("up"))
         } else {
@@ -504,17 +504,6 @@ impl Recover {
         ));
         outln!("{}", lines.join("\n"));
     }
-}
-
-/// Fails if the data directory's disks may hold parts of two generations.
-pub(super) fn check_finished(place: &ClusterPaths, genesis: &Genesis) -> Result<(), Failure> {
-    if Interrupted::find(&place.data, genesis).is_none() {
-        return Ok(());
-    }
-    Err(at(&place.data)(format!(
-        "a recovery was interrupted, or is still running. Finish it with `{}`",
-        cluster_file::at_place(Command::new("recover"), place).printed()
-    )))
 }
 
 /// The salt of a signed request, or else a new one.

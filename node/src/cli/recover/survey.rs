@@ -6,9 +6,11 @@ use std::time::Duration;
 
 use admin::recovery::kept::Kept;
 use admin::recovery::losses::Comparison;
-use causes::Report;
+use admin::{dial_out, disk_source, local_nodes};
+use causes::{Failure, Report};
 use config::{Cluster, identity};
 use gridseal_client::Client;
+use history::lines;
 use jiff::tz::TimeZone;
 use ledger::{Envelope, Genesis, Ledger, NodeId, PublicKey};
 use protocol::response::node::status::Status;
@@ -16,8 +18,6 @@ use serde::Deserialize as _;
 
 use super::Recover;
 use super::wording::Wording;
-use crate::cli::support::{dial_out, disk_source, local_nodes};
-use crate::cli::{Failure, log};
 
 /// How long a call is retried.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -86,7 +86,7 @@ impl<'a> Survey<'a> {
             .and_then(|name| TimeZone::get(&name).ok())
             .unwrap_or(TimeZone::UTC);
         let describe = |ledger: &Ledger, index, envelope: &Envelope| {
-            log::describe(ledger, zone.clone(), index, envelope)
+            lines::describe(ledger, zone.clone(), index, envelope)
         };
         let comparison = Comparison {
             genesis: self.genesis,

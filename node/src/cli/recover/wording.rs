@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use admin::cluster_file;
 use admin::dial_out::Unelectable;
 use admin::recovery::losses::{Holder, Losses, LostActions};
 use admin::recovery::revived::RevivedKeys;
@@ -13,7 +14,6 @@ use ledger::NodeId;
 use serde_json::json;
 
 use super::Recover;
-use crate::cli::support::cluster_file;
 
 /// The maximum number of revived rights that a message names. Its remedy has them all.
 const MAX_NAMED: usize = 10;

@@ -1,20 +1,21 @@
 //! `gridseal approve`: signs a pending action or confirms a proposed contract, after checking it against its
 //! digest.
 
-use ::causes::{Accepted, Cause as _, printed};
+use ::causes::{Accepted, Cause as _, Failure, printed};
+use admin::grants::{KeptGrant, Revocation};
+use admin::signing::BACKUP_WARNING;
+use calls::{pending, refusals};
 use clap::Args;
 use gridseal_client::Client;
 use ledger::{Action, Digest, Role};
 use protocol::request;
 use protocol::response::books::write::{Pending, Written};
+use server::api::{details, summary, summary_epochs};
+use terminal::{causes, text};
 
 use super::context::Calendar;
-use super::shown::{self, Proposal};
+use super::shown::Proposal;
 use super::{Connection, explain, say};
-use crate::cli::grants::{KeptGrant, Revocation};
-use crate::cli::support::admin::BACKUP_WARNING;
-use crate::cli::{Failure, causes, refusals, text};
-use server::api::{details, summary, summary_epochs};
 
 /// The maximum number of values that are listed without `--values`.
 const FEW_VALUES: usize = 20;
@@ -120,7 +121,7 @@ impl Approve {
             );
             return Ok(Action::Cosign { action: digest });
         }
-        let action = shown::action(item.action.as_deref().unwrap_or_default(), digest, item.salt)?;
+        let action = pending::action(item.action.as_deref().unwrap_or_default(), digest, item.salt)?;
         explain(&summary(&action), &summary_epochs(&action), &notes, calendar);
         let details = details(&action);
         if self.values || details.len() <= FEW_VALUES || !action.has_values() || item.values.is_none() {

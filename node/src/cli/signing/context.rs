@@ -5,16 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use ::causes::complete;
+use causes::{Failure, complete};
 use gridseal_client::Client;
 use proofs::epoch_text;
 use protocol::request;
 use protocol::response::books::contract::Offer;
 use protocol::response::node::pending::{PendingValues, WaitingAction};
-use terminal::thousands;
-
-use crate::cli::Failure;
 use server::api::quoted_id;
+use terminal::thousands;
 
 /// Turns a cluster's epochs into dates.
 #[derive(Clone, Copy)]

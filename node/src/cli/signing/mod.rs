@@ -8,16 +8,17 @@ mod shown;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use admin::reachability;
+use calls::refusals;
+use causes::Failure;
 use clap::Args;
 use gridseal_client::Client;
 use terminal::outln;
 
 use super::support::client::{self, Credentials};
-use super::{Failure, refusals};
 
 pub(super) use approve::Approve;
 pub(super) use pending::Pending;
-pub(super) use shown::action as decode_action;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -41,7 +42,7 @@ impl Connection {
         if needs_key && client.signer().is_none() {
             return Err(Failure::Usage(refusals::NEEDS_KEY.to_owned()));
         }
-        client::check_listening(&nodes).await?;
+        reachability::check_listening(&nodes).await?;
         Ok(client)
     }
 }

@@ -1,6 +1,7 @@
 //! `gridseal pending`: what waits for a key's signature.
 
-use ::causes::Command;
+use calls::pending;
+use causes::{Command, Failure};
 use clap::Args;
 use config::identity::key_x;
 use gridseal_client::{ApiRequest, missing_in_words};
@@ -8,13 +9,13 @@ use protocol::request;
 use protocol::response::books::contract::Contract;
 use protocol::response::node::pending::{Waiting, WaitingAction, WaitingSeal};
 use serde_json::json;
+use server::api::{quoted_id, summary, summary_epochs};
+use terminal::text;
 
 use super::context::Calendar;
-use super::shown::{self, Proposal};
+use super::shown::Proposal;
 use super::{Connection, explain, say};
 use crate::cli::support::client;
-use crate::cli::{Failure, text};
-use server::api::{quoted_id, summary, summary_epochs};
 
 /// The maximum number of items of each kind that are listed.
 const LISTED: usize = 1000;
@@ -124,7 +125,7 @@ impl Pending {
         let action = shown
             .action
             .as_deref()
-            .map(|encoded| shown::action(encoded, digest, shown.salt))
+            .map(|encoded| pending::action(encoded, digest, shown.salt))
             .transpose()?;
         let epochs = action
             .as_ref()

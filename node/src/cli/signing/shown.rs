@@ -1,13 +1,10 @@
 //! Checks what a node shows against its digest, so that a signature covers exactly what was displayed.
 
-use ledger::base::canonical::Canonical as _;
-use ledger::crypto::jws::base64url_decode;
-use ledger::crypto::salt::Salt;
+use calls::pending::mismatch;
+use causes::Failure;
 use ledger::model::contract::{Delivery, Direction, Terms, WHOLE_SHARE};
-use ledger::{Action, Digest, Epoch, MicroCurrency, Wh};
+use ledger::{Digest, Epoch, MicroCurrency, Wh};
 use protocol::response::books::contract::{Contract, ContractFields, Offer};
-
-use crate::cli::Failure;
 use server::api::{quoted_id, terms_in_words};
 
 /// A proposed contract whose digest was computed here.
@@ -82,31 +79,10 @@ fn terms(shown: &ContractFields) -> Option<Terms> {
     })
 }
 
-/// Decodes the base64url bytes of a pending action, which must have this digest.
-pub(in crate::cli) fn action(encoded: &str, digest: Digest, salt: Option<Salt>) -> Result<Action, Failure> {
-    let bytes = base64url_decode(encoded);
-    let action = Action::from_bytes(&bytes.unwrap_or_default()).map_err(|error| {
-        Failure::Refused(format!(
-            "the pending action {digest} can't be decoded ({error}); nothing was signed. It may need a newer gridseal"
-        ))
-    })?;
-    let name = salt.map_or(action.digest(), |salt| salt.alias(&action.digest()));
-    if name == digest {
-        Ok(action)
-    } else {
-        Err(mismatch(&format!("the bytes of the pending action {digest}")))
-    }
-}
-
-fn mismatch(what: &str) -> Failure {
-    Failure::Refused(format!(
-        "{what}, as the node shows them, don't match their digest; nothing was signed. Ask another node with --node"
-    ))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use calls::pending::action;
     use ledger::crypto::jws::base64url;
     use serde_json::{Value, json};
 

@@ -6,36 +6,29 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ::causes::{complete, printed};
 use admin::status::causes::Causes;
+use admin::status::findings::Findings;
 use admin::status::problems::{self, Problem};
-use admin::status::{clocks, leadership, links, quarantine, stalemate, tls_rollout, unknown_keys};
+use admin::status::report::{Report, statuses};
+use admin::status::targets::{Targets, nodes_beyond};
+use admin::status::{links, tls_rollout};
+use admin::{cluster_file, reachability};
+use calls::poll::Poll;
+use calls::wait_notice::WaitNotice;
+use calls::{certificate, rules};
+use causes::{Failure, complete, printed};
 use clap::Args;
-use config::split_scheme;
+use gridseal_client::Client;
 use gridseal_client::address::is_dial_out;
-use gridseal_client::{ApiRequest, ApiResponse, Client};
-use protocol::request::cluster;
-use protocol::response::OLDEST_RELEASE;
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status as NodeStatus;
-use serde::Deserialize as _;
 use serde_json::{Value, json};
-use terminal::outln;
-use tokio::time::timeout;
+use terminal::{outln, text};
 
-use super::support::poll::Poll;
-use super::support::wait_notice::WaitNotice;
-use super::support::{certificate, client, cluster_file, dial_out, leader};
-use super::{Failure, rules, text};
+use super::support::client;
 
-/// How long a node that is behind may apply nothing before it counts as stuck.
-const STUCK: Duration = Duration::from_secs(5);
-/// How long to wait for an election, or for a node to notice that a peer is back.
-const REPROBE: Duration = Duration::from_secs(4);
 /// How long a call is retried.
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// The polling interval.
-const PAUSE: Duration = Duration::from_millis(50);
 /// The pause between two checks of --wait.
 const RECHECK: Duration = Duration::from_millis(500);
 
@@ -73,42 +66,6 @@ pub(super) struct Status {
     credentials: client::Credentials,
 }
 
-/// The nodes to report on.
-struct Targets {
-    /// Their ids. A node that doesn't respond can be identified only through a cluster file, so --node gives
-    /// none.
-    listed: Vec<u64>,
-    addresses: Vec<String>,
-    /// The addresses that this host can call.
-    callable: Vec<String>,
-}
-
-/// One node's response.
-struct Report {
-    address: String,
-    /// The node's position in the client, unless the response came through another node.
-    position: Option<usize>,
-    /// The body of a successful response. `--json` prints it unchanged, including fields that this build
-    /// doesn't know.
-    body: Option<Value>,
-    /// The decoded body, or why there is none.
-    status: Result<NodeStatus, String>,
-    /// Why the node's own API gave no response, if it was called and the response then came through another
-    /// node.
-    direct_failure: Option<String>,
-    /// Whether the node belongs to another cluster than most, so that nothing in its status can be compared.
-    is_foreign: bool,
-}
-
-/// The result of one check of the cluster.
-struct Findings {
-    /// The ids of the cluster file's nodes.
-    listed: Vec<u64>,
-    reports: Vec<Report>,
-    causes: Causes,
-    problems: Vec<Problem>,
-}
-
 impl Status {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let poll = Poll::new(RECHECK, Duration::from_secs(self.timeout.into()));
@@ -127,15 +84,15 @@ impl Status {
         findings.problems.extend(unfinished);
 
         if self.json {
-            findings.print_json()?;
+            print_json(&findings)?;
         } else {
-            findings.print();
+            print(&findings);
         }
 
         // If no node listens, this says how to start the cluster, as every other command does.
         if findings.reports.iter().all(|report| report.status.is_err()) {
             let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
-            if let Err(failure @ Failure::Unavailable(_)) = client::check_listening(&nodes).await {
+            if let Err(failure @ Failure::Unavailable(_)) = reachability::check_listening(&nodes).await {
                 return Err(failure);
             }
         }
@@ -146,37 +103,7 @@ impl Status {
         // A starting `up` may announce its cluster file only after the first check.
         let targets = self.targets().await?;
         let client = self.credentials.client(targets.callable.clone(), TIMEOUT)?;
-        let (mut reports, causes, leadership) = survey(&client, &targets).await?;
-        let skews_ms = clocks::skews_ms(&statuses(&reports));
-        for status in reports
-            .iter_mut()
-            .filter_map(|report| report.status.as_mut().ok())
-        {
-            clocks::correct(status, &skews_ms);
-        }
-
-        let statuses = statuses(&reports);
-        let cut_off = causes.cut_off(&statuses);
-        let stuck = stuck(&client, &reports, &cut_off).await;
-
-        let mut problems = problems::find(&statuses, &targets.listed, &stuck, &cut_off);
-        problems.extend(links::problems(&statuses, &causes));
-        // A stuck follower has its leader, and waiting won't help it.
-        let follows = |node: &u64| {
-            statuses
-                .iter()
-                .any(|status| status.node == *node && status.leader.is_some())
-        };
-        let is_explained = |problem: &Problem| stuck.contains(&problem.node) && follows(&problem.node);
-        problems.extend(leadership.into_iter().filter(|problem| !is_explained(problem)));
-        problems.extend(causes.problems());
-
-        Ok(Findings {
-            listed: targets.listed,
-            reports,
-            causes,
-            problems,
-        })
+        Findings::of(&client, targets).await
     }
 
     async fn targets(&self) -> Result<Targets, Failure> {
@@ -199,223 +126,6 @@ impl Status {
         }
         Ok(targets)
     }
-}
-
-impl Findings {
-    fn verdict(&self) -> Result<(), Failure> {
-        let cause = self.causes.problems().into_iter().next();
-        match (verdict(&self.reports, &self.problems), cause) {
-            (Err(Failure::Unavailable(_)), Some(cause)) => Err(cause.failure.into()),
-            (verdict, _) => verdict,
-        }
-    }
-
-    fn has_alarm(&self) -> bool {
-        statuses(&self.reports)
-            .iter()
-            .any(|status| !status.alarms.is_empty())
-    }
-
-    fn print_json(&self) -> Result<(), Failure> {
-        let with_problems = |(place, report): (usize, &Report)| {
-            let node = report.status.as_ref().ok().map(|status| status.node);
-            let node = node.or(self.listed.get(place).copied());
-            let own = self.problems.iter().filter(|problem| Some(problem.node) == node);
-            let texts = own.map(Problem::printed);
-            report.to_json(texts.chain(report.unreadable()).collect(), &self.causes)
-        };
-        let list = self.reports.iter().enumerate().map(with_problems).collect();
-        client::print(&Value::Array(list), false)
-    }
-
-    fn print(&self) {
-        let Findings {
-            listed,
-            reports,
-            causes,
-            problems,
-        } = self;
-        let statuses = statuses(reports);
-
-        let mut rows: Vec<_> = reports.iter().map(|report| report.row(causes)).collect();
-        for (row, node) in rows.iter_mut().zip(listed).filter(|(row, _)| row[0] == "?") {
-            row[0] = node.to_string();
-        }
-        rows.extend(unasked_voters(&statuses, listed));
-        outln!("{}", layout::render(&rows));
-        if let Some(time) = problems::time(&statuses) {
-            outln!("{time}");
-        }
-        let zone = statuses.iter().find_map(|status| status.time_zone.as_deref());
-        if let Some(zone) = zone.filter(|zone| *zone != "UTC") {
-            text::say(&format!("The cluster's time zone is {zone}."));
-        }
-
-        for (node, why) in reports
-            .iter()
-            .filter_map(|report| report.unready(&statuses, causes))
-        {
-            text::say(&format!("Node {node} isn't ready: {why}."));
-        }
-        for text in reports
-            .iter()
-            .filter_map(|report| report.unreadable().or_else(|| report.https_failure()))
-        {
-            outln!("{text}");
-        }
-        for problem in problems {
-            text::say(&problem.printed());
-        }
-
-        let awaited = certificate::awaited(statuses.iter().copied()).map(ToString::to_string);
-        let detours = reports.iter().filter_map(Report::detour);
-        for note in awaited.into_iter().chain(notes(&statuses, causes)).chain(detours) {
-            text::say(&format!("Note: {note}."));
-        }
-        if let Some(newer) = problems::newer_rules(&statuses) {
-            text::say(rules::hint(newer).trim_start());
-        }
-    }
-}
-
-impl Targets {
-    fn callable(listed: Vec<u64>, addresses: Vec<String>) -> Targets {
-        Targets {
-            listed,
-            callable: addresses.clone(),
-            addresses,
-        }
-    }
-
-    /// Asks each node for its status, directly or through the others. Also returns the nodes that only dial
-    /// out.
-    async fn ask(&self, client: &Client) -> Result<(Vec<Report>, BTreeSet<u64>), Failure> {
-        let request = ApiRequest::of(&cluster::Status::new()).local();
-        let responses = client.request_all(&request).await?;
-        let responding = (0..responses.len()).filter(|position| responses[*position].is_ok());
-        let dial_outs = dial_out::ask(client, responding).await;
-
-        let mut reports = Vec::new();
-        for (place, address) in self.addresses.iter().enumerate() {
-            let position = self.callable.iter().position(|callable| callable == address);
-            let response = match position {
-                Some(position) => responses[position]
-                    .clone()
-                    .and_then(|response| self.check_sender(place, response)),
-                None => Err(format!(
-                    "{address}: it only dials out, and no responding node has a link with it"
-                )),
-            };
-            let relayed = self
-                .listed
-                .get(place)
-                .and_then(|node| dial_outs.get(node)?.as_ref());
-            reports.push(match relayed {
-                Some(body) if position.is_none() => Report::relayed(address, body, None),
-                Some(body) if response.is_err() => Report::relayed(address, body, response.err()),
-                _ => Report::new(address, position, response),
-            });
-        }
-        Ok((reports, dial_outs.into_keys().collect()))
-    }
-
-    /// Refuses the status of another node than the one that is listed at this place. A certificate doesn't
-    /// tell them apart if the nodes share it.
-    fn check_sender(&self, place: usize, response: ApiResponse) -> Result<ApiResponse, String> {
-        match (self.listed.get(place), response.body["node"].as_u64()) {
-            (Some(listed), Some(sender)) if response.is_ok() && sender != *listed => Err(format!(
-                "{}: node {sender} answered in place of node {listed}; check that node's api and bind_api in the cluster file",
-                self.addresses[place]
-            )),
-            _ => Ok(response),
-        }
-    }
-}
-
-/// The ids and addresses in a node's own cluster file, if it has other voters than `ids`. The built-in file
-/// is only a guess, as in another directory than that of `up --nodes 5`.
-async fn nodes_beyond(client: &Client, ids: &[u64]) -> Option<(Vec<u64>, Vec<String>)> {
-    let mut views = leader::views(client).await.ok()?.into_iter().flatten();
-    // A node that was removed must still be reported.
-    let differs = |status: &NodeStatus| {
-        !status.voters.is_empty()
-            && status.voters != ids
-            && !ids.iter().any(|id| status.former_members.contains(id))
-    };
-    let view = views.find(|view| differs(&view.status))?;
-    let survey = client
-        .fetch_from(view.position, &cluster::Nodes::new())
-        .await
-        .ok()?;
-    let listed = survey.nodes.into_iter().filter(|node| !node.api.is_empty());
-    Some(listed.map(|node| (node.node, node.api)).unzip())
-}
-
-/// The statuses of this cluster's nodes.
-fn statuses(reports: &[Report]) -> Vec<&NodeStatus> {
-    reports.iter().filter_map(Report::own_status).collect()
-}
-
-/// Asks all nodes, and has a majority confirm the leader. Returns the reports, the known causes of broken
-/// links, and the problems with the leader. It retries for a few seconds while there are such problems, or
-/// broken links although all nodes respond, because a node may just have started.
-async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Causes, Vec<Problem>), Failure> {
-    let poll = Poll::new(4 * PAUSE, REPROBE);
-    let mut has_seen_stalemate = false;
-    loop {
-        let (mut reports, dial_outs) = targets.ask(client).await?;
-        let mut causes = Causes::of(&statuses(&reports));
-        causes.dial_outs = dial_outs;
-        for report in &mut reports {
-            report.is_foreign = report
-                .status
-                .as_ref()
-                .is_ok_and(|status| causes.is_foreign(status));
-        }
-        causes.blockers = quarantine::blockers(&statuses(&reports), &causes.dial_outs);
-        if causes.blockers.is_empty() {
-            causes.stalemate = stalemate::find(&statuses(&reports), &causes.dial_outs);
-        }
-
-        // An election between two nodes' answers looks like a stalemate, so ask again even if the time is up.
-        if causes.stalemate.is_some() && !has_seen_stalemate {
-            has_seen_stalemate = true;
-            continue;
-        }
-
-        // A node that has seen the elections has also seen the faults of that time.
-        let responding = reports.iter().filter(|report| report.own_status().is_some());
-        if let Some(report) = responding.max_by_key(|report| Some(report.own_status()?.recent_elections)) {
-            causes.ask_for_faults(&report.address).await;
-        }
-        let answered = statuses(&reports);
-        let cut_off = causes.cut_off(&answered);
-        let mut leadership =
-            leadership::problems(&answered, confirmed_leader(client, &reports, &cut_off).await);
-        leadership.retain(|problem| !cut_off.contains(&problem.node));
-        let is_reconnecting =
-            answered.len() == reports.len() && !links::problems(&answered, &causes).is_empty();
-        // Nodes look up unknown keys and endorse new voters by themselves if they can.
-        let may_resolve = answered.iter().any(|status| {
-            status.certification_blocked.is_some() || !unknown_keys::of(status, &answered).is_empty()
-        });
-        // A stalemate or a wait must outlast an election, because its remedy is a recovery. The copies of a
-        // development cluster stop waiting by themselves.
-        let is_led = leadership.is_empty() && causes.stalemate.is_none() && causes.blockers.is_empty();
-        if (is_led && !is_reconnecting && !may_resolve) || !poll.again().await {
-            return Ok((reports, causes, leadership));
-        }
-    }
-}
-
-/// The leader that the best-informed node names, if a majority confirms it.
-async fn confirmed_leader(client: &Client, reports: &[Report], cut_off: &[u64]) -> Option<u64> {
-    let statuses = reports
-        .iter()
-        .filter_map(|report| Some((report.position?, report.own_status()?)))
-        .filter(|(_, status)| !cut_off.contains(&status.node));
-    let (position, best) = statuses.max_by_key(|(_, status)| leader::rank(status))?;
-    leader::confirm(client, position, best).await?.status.leader
 }
 
 /// A row for each voter of the log that the cluster file lacks.
@@ -462,213 +172,108 @@ fn notes(statuses: &[&NodeStatus], causes: &Causes) -> Vec<String> {
     notes
 }
 
-/// The nodes that lack committed entries and apply none while they are watched. Those that are `cut_off`
-/// needn't be watched.
-async fn stuck(client: &Client, reports: &[Report], cut_off: &[u64]) -> Vec<u64> {
-    let statuses = || reports.iter().map(Report::own_status);
-    let committed = statuses().flatten().map(|status| status.committed).max();
-    let watched = reports.iter().map(|report| async move {
-        let first = report.own_status();
-        let first = first.filter(|first| Some(first.applied) < committed && !first.removed)?;
-        let progress = async {
-            // The timeout below ends the loop, and also interrupts a request that hangs.
-            let poll = Poll::new(PAUSE, Duration::MAX);
-            while poll.again().await {
-                let now = ask_again(client, reports, report).await;
-                if now.is_some_and(|now| now.applied > first.applied) {
-                    return;
-                }
-            }
-        };
-        (cut_off.contains(&first.node) || timeout(STUCK, progress).await.is_err()).then_some(first.node)
-    });
-    futures::future::join_all(watched)
-        .await
-        .into_iter()
-        .flatten()
-        .collect()
+fn print_json(findings: &Findings) -> Result<(), Failure> {
+    let with_problems = |(place, report): (usize, &Report)| {
+        let node = report.status.as_ref().ok().map(|status| status.node);
+        let node = node.or(findings.listed.get(place).copied());
+        let own = findings
+            .problems
+            .iter()
+            .filter(|problem| Some(problem.node) == node);
+        let texts = own.map(Problem::printed);
+        to_json(
+            report,
+            texts.chain(report.unreadable()).collect(),
+            &findings.causes,
+        )
+    };
+    let list = findings.reports.iter().enumerate().map(with_problems).collect();
+    client::print(&Value::Array(list), false)
 }
 
-/// A node's present status, by the way in which its report came.
-async fn ask_again(client: &Client, reports: &[Report], report: &Report) -> Option<NodeStatus> {
-    if let Some(position) = report.position {
-        return client
-            .fetch_local_from(position, &cluster::Status::new())
-            .await
-            .ok();
+fn print(findings: &Findings) {
+    let Findings {
+        listed,
+        reports,
+        causes,
+        problems,
+    } = findings;
+    let statuses = statuses(reports);
+
+    let mut rows: Vec<_> = reports.iter().map(|report| row(report, causes)).collect();
+    for (row, node) in rows.iter_mut().zip(listed).filter(|(row, _)| row[0] == "?") {
+        row[0] = node.to_string();
+    }
+    rows.extend(unasked_voters(&statuses, listed));
+    outln!("{}", layout::render(&rows));
+    if let Some(time) = problems::time(&statuses) {
+        outln!("{time}");
+    }
+    let zone = statuses.iter().find_map(|status| status.time_zone.as_deref());
+    if let Some(zone) = zone.filter(|zone| *zone != "UTC") {
+        text::say(&format!("The cluster's time zone is {zone}."));
     }
 
-    let responding = reports.iter().filter(|other| other.status.is_ok());
-    let mut dial_outs = dial_out::ask(client, responding.filter_map(|other| other.position)).await;
-    let body = dial_outs.remove(&report.own_status()?.node)??;
-    NodeStatus::deserialize(&body).ok()
+    for (node, why) in reports
+        .iter()
+        .filter_map(|report| report.unready(&statuses, causes))
+    {
+        text::say(&format!("Node {node} isn't ready: {why}."));
+    }
+    for text in reports
+        .iter()
+        .filter_map(|report| report.unreadable().or_else(|| report.https_failure()))
+    {
+        outln!("{text}");
+    }
+    for problem in problems {
+        text::say(&problem.printed());
+    }
+
+    let awaited = certificate::awaited(statuses.iter().copied()).map(ToString::to_string);
+    let detours = reports.iter().filter_map(Report::detour);
+    for note in awaited.into_iter().chain(notes(&statuses, causes)).chain(detours) {
+        text::say(&format!("Note: {note}."));
+    }
+    if let Some(newer) = problems::newer_rules(&statuses) {
+        text::say(rules::hint(newer).trim_start());
+    }
 }
 
-fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
-    for report in reports {
-        if let Ok(status) = &report.status
-            && !status.alarms.is_empty()
-        {
-            return Err(Failure::Refused(format!(
-                "{} raised an alarm: {}",
-                report.address,
-                json!(status.alarms)
-            )));
-        }
+fn to_json(report: &Report, problems: Vec<String>, causes: &Causes) -> Value {
+    let api = &report.address;
+    let mut notes = notes(&Vec::from_iter(&report.status), causes);
+    notes.extend(report.detour());
+
+    match &report.status {
+        Ok(status) => json!({
+            "api": api, "status": report.body, "newest_block": status.newest_block, "problems": problems, "notes": notes,
+        }),
+        Err(error) => json!({"api": api, "error": error, "problems": problems, "notes": notes}),
     }
-    for report in reports {
-        match &report.status {
-            Ok(status) if status.removed || status.disk_hung => {}
-            Ok(status) if !problems.is_empty() && unknown_keys::explain(status, &statuses(reports)) => {}
-            Err(silence) => return Err(Failure::Unavailable(silence.clone())),
-            Ok(status) if !status.majority => {
-                let leader = statuses(reports).into_iter().find(|other| other.leads());
-                let message = match leader {
-                    Some(leader) => format!(
-                        "{}: this node is cut off from the leader, node {}",
-                        report.address, leader.node
-                    ),
-                    None => format!("{}: this node can't reach a majority", report.address),
-                };
-                return Err(Failure::Unavailable(message));
-            }
-            Ok(_) => {}
-        }
-    }
-    problems
-        .first()
-        .map_or(Ok(()), |problem| Err(problem.failure.clone().into()))
 }
 
-impl Report {
-    fn new(address: &str, position: Option<usize>, response: Result<ApiResponse, String>) -> Report {
-        let (status, body) = match response {
-            Ok(response) if response.is_ok() => (
-                response.decode().map_err(|error| error.to_string()),
-                Some(response.body),
-            ),
-            Ok(response) => {
-                let remedy = match response.status {
-                    401 => "; pass --key FILE or a valid --token",
-                    _ => "",
-                };
-                let refusal = format!("{address}: {} {}{remedy}", response.status, response.code());
-                (Err(refusal), None)
-            }
-            Err(silence) => (Err(silence), None),
-        };
-        Report {
-            address: address.to_owned(),
-            position,
-            direct_failure: None,
-            body,
-            status,
-            is_foreign: false,
-        }
-    }
-
-    /// The report of a node that only dials out, from the status that another node has passed on.
-    fn relayed(address: &str, body: &Value, direct_failure: Option<String>) -> Report {
-        Report {
-            address: address.to_owned(),
-            position: None,
-            direct_failure,
-            body: Some(body.clone()),
-            status: NodeStatus::deserialize(body).map_err(|error| {
-                format!("{address}: {error}; the node must run release {OLDEST_RELEASE} or later")
-            }),
-            is_foreign: false,
-        }
-    }
-
-    /// The status, unless the node belongs to another cluster.
-    fn own_status(&self) -> Option<&NodeStatus> {
-        self.status.as_ref().ok().filter(|_| !self.is_foreign)
-    }
-
-    fn to_json(&self, problems: Vec<String>, causes: &Causes) -> Value {
-        let api = &self.address;
-        let mut notes = notes(&Vec::from_iter(&self.status), causes);
-        notes.extend(self.detour());
-
-        match &self.status {
-            Ok(status) => json!({
-                "api": api, "status": self.body, "newest_block": status.newest_block, "problems": problems, "notes": notes,
-            }),
-            Err(error) => json!({"api": api, "error": error, "problems": problems, "notes": notes}),
-        }
-    }
-
-    /// A note if the node's API was called in vain, although the node runs.
-    fn detour(&self) -> Option<String> {
-        let why = self.direct_failure.as_ref()?;
-        let node = self.status.as_ref().ok()?.node;
-        Some(format!(
-            "the status of node {node} came through another node, because its API failed ({why})"
-        ))
-    }
-
-    /// The problem and its remedy, if the node's response can't be decoded.
-    fn unreadable(&self) -> Option<String> {
-        let why = self.status.as_ref().err().filter(|_| self.body.is_some())?;
-        Some(format!(
-            "A node's status is unknown ({}): check the address, and use a build that is at least as new as the node's.",
-            terminal::printable(why)
-        ))
-    }
-
-    /// Why a node gave no answer over HTTPS. The table can't tell a refused certificate from a node that is
-    /// down.
-    fn https_failure(&self) -> Option<String> {
-        let why = self
-            .status
-            .as_ref()
-            .err()
-            .filter(|_| split_scheme(&self.address).0)?;
-        Some(format!("No status from {}.", terminal::printable(why)))
-    }
-
-    /// The node's id and the reasons why it isn't ready. If an unknown key or another known cause explains
-    /// that, only its alarms remain.
-    fn unready(&self, all: &[&NodeStatus], causes: &Causes) -> Option<(u64, String)> {
-        let status = self.status.as_ref().ok().filter(|status| !status.removed)?;
-        let is_explained = self.is_foreign
-            || unknown_keys::explain(status, all)
-            || (causes.cut_off(all).contains(&status.node) && !status.disk_hung);
-        let alarms = status.alarms.iter().map(|alarm| format!("alarm: {alarm}"));
-        let reasons: Vec<String> = if is_explained {
-            alarms.collect()
+fn row(report: &Report, causes: &Causes) -> Vec<String> {
+    let Ok(status) = &report.status else {
+        let state = if report.body.is_some() {
+            "unreadable"
         } else {
-            match links::apart_from_leader(status, all, causes) {
-                Some(why) if !status.is_ready() && !status.disk_hung => {
-                    [why].into_iter().chain(alarms).collect()
-                }
-                _ => status.missing.clone(),
-            }
+            "no answer"
         };
-        (!reasons.is_empty()).then(|| (status.node, reasons.join("; ")))
+        return layout::short_row(["?", &report.address, state]);
+    };
+    let mut row = layout::row(&report.address, status, causes);
+    if report.is_foreign {
+        "other cluster".clone_into(&mut row[2]);
     }
-
-    fn row(&self, causes: &Causes) -> Vec<String> {
-        let Ok(status) = &self.status else {
-            let state = if self.body.is_some() {
-                "unreadable"
-            } else {
-                "no answer"
-            };
-            return layout::short_row(["?", &self.address, state]);
-        };
-        let mut row = layout::row(&self.address, status, causes);
-        if self.is_foreign {
-            "other cluster".clone_into(&mut row[2]);
-        }
-        row
-    }
+    row
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use admin::status::findings::verdict;
+    use calls::leader;
 
     fn reports(alarms: Value) -> Vec<Report> {
         let zeros = ledger::Digest::ZERO;
@@ -697,7 +302,7 @@ mod tests {
     fn rows_are_complete_and_an_alarm_takes_precedence_over_an_unresponsive_node() {
         let calm = reports(json!([]));
         assert_eq!(
-            calm[0].row(&Causes::default()),
+            row(&calm[0], &Causes::default()),
             [
                 "1",
                 "a:1",
@@ -716,7 +321,7 @@ mod tests {
                 "12 seals, 1 clearing, lag 2, matched"
             ]
         );
-        assert_eq!(calm[1].row(&Causes::default()).len(), 15);
+        assert_eq!(row(&calm[1], &Causes::default()).len(), 15);
         assert_eq!(
             verdict(&calm, &[]),
             Err(Failure::Unavailable("b:2: refused".to_owned()))

@@ -5,14 +5,15 @@
 //! Nothing else is modified, existing records are checked instead of recreated, and the study is compared
 //! with what the nodes have signed. Last, the digest of the manifest is sealed.
 
-mod group;
-mod proofs;
-
-use std::io::Write as _;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use ::causes::Command;
+use calls::{refusals, rules};
+use causes::{Command, Failure};
+use certifier::comparison::Compared;
+use certifier::group;
+use certifier::results::CERTIFICATES;
+use certifier::run::certify;
 use clap::Args;
 use config::identity;
 use gridseal_client::Client;
@@ -21,19 +22,15 @@ use ledger::Role;
 use ledger::state::rules_version::NEWEST;
 use protocol::request::cluster;
 use study::{Certification, Study};
-use terminal::progress::Progress;
 use terminal::{outln, thousands};
 
-use super::super::support::client;
-use super::super::verify::results::CERTIFICATES;
-use super::super::{Failure, refusals, rules, totals};
-use proofs::Compared;
+use crate::cli::support::{client, meter_client};
 
 /// The first rules version that supports totals and shared contracts.
 const RULES: u32 = 2;
 
 #[derive(Debug, Args)]
-pub(super) struct Certify {
+pub(in crate::cli) struct Certify {
     /// Have a running cluster compute, seal and sign a day of the study too, and compare: its cluster file,
     /// or a node's host:port.
     #[arg(long, value_name = "CLUSTER", conflicts_with = "example")]
@@ -125,52 +122,6 @@ impl Certify {
     }
 }
 
-/// Books and compares every quarter-hour, and then enters the manifest's digest, which it returns. The proofs
-/// are collected in `partial`.
-async fn certify(
-    client: &Client,
-    plan: &Certification<'_>,
-    (epochs, time): (Range<u64>, &str),
-    out: &Path,
-    partial: &Path,
-) -> Result<(Compared, String), Failure> {
-    let failed = |error: std::io::Error| Failure::Usage(format!("{}: {error}", partial.display()));
-    let mut certificates = std::io::BufWriter::new(std::fs::File::create(partial).map_err(failed)?);
-    let mut compared = Compared::default();
-    let progress = Progress::new(
-        "quarter-hours",
-        (epochs.end - epochs.start) * plan.groups().len() as u64,
-    );
-    for group in plan.groups() {
-        for epoch in epochs.clone() {
-            group::book(client, group, epoch).await?;
-            for line in compared.add(client, group, epoch).await? {
-                writeln!(certificates, "{line}").map_err(failed)?;
-            }
-            progress.add(1);
-        }
-    }
-    progress.finish();
-    if compared.different > 0 {
-        return Err(Failure::Refused(format!(
-            "{time}: {} of {} quantities differ from the study's, so the results are not certified:\n  {}",
-            compared.different,
-            thousands(compared.count.into()),
-            compared.differences.join("\n  ")
-        )));
-    }
-    let entry = plan.write(out, &compared.cluster.unwrap_or_default().to_string())?;
-    group::enter(client, &entry).await?;
-    let (asset, epoch) = entry.seal();
-    let digest = entry.digest();
-    let (line, _) = proofs::proof(client, &asset, epoch).await?;
-    writeln!(certificates, "{line}").map_err(failed)?;
-    certificates.flush().map_err(failed)?;
-    std::fs::rename(partial, out.join(CERTIFICATES)).map_err(failed)?;
-    entry.finish()?;
-    Ok((compared, digest))
-}
-
 /// Formats a period, as in `12 June 2016 00:00 to 13 June 2016 00:00`.
 fn describe_period(study: &Study, epochs: &Range<u64>) -> String {
     format!("{} to {}", study.moment(epochs.start), study.moment(epochs.end))
@@ -185,7 +136,7 @@ async fn connect(named: &str, credentials: &client::Credentials) -> Result<(Clie
     } else {
         client::addresses(&[], Some(file))
     };
-    let client = totals::connect(nodes?, credentials).await?;
+    let client = meter_client::connect(nodes?, credentials).await?;
     let status = client.fetch(0, &cluster::Status::new()).await?;
     let in_force = status.rules_in_force();
     if in_force < RULES {

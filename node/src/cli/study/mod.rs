@@ -5,16 +5,16 @@ mod certify;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use ::causes::Failure;
 use clap::Args;
 use proofs::table;
 use study::indicators::sum;
 use study::{Assessment, Study};
-use terminal::outln;
 use terminal::progress::Progress;
+use terminal::{causes, outln, text};
 use tokio::time::Instant;
 
-use super::support::plain_text;
-use super::{Failure, causes, text};
+use super::support;
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
 ///
@@ -56,12 +56,6 @@ pub(super) struct Command {
     accept: Vec<String>,
 }
 
-impl From<study::Error> for Failure {
-    fn from(error: study::Error) -> Self {
-        Self::Usage(error.to_string())
-    }
-}
-
 impl Command {
     pub(super) async fn run(self) -> Result<(), Failure> {
         self.study().await.map_err(text::printable_failure)
@@ -79,7 +73,7 @@ impl Command {
         let supplied = study::Supplied {
             strict: self.strict,
             guess: (self.guess || self.no_guess).then_some(self.guess),
-            accept: plain_text::option::others(&self.accept),
+            accept: support::plain_text_option::others(&self.accept),
             ..study::Supplied::default()
         };
         let study = compare(&file, &out, &supplied)?;

@@ -8,7 +8,7 @@ use proofs::bill::Period;
 use proofs::epoch_text;
 
 /// The value of `--since` that stands for no earlier bills.
-pub(super) const NONE: &str = "none";
+pub(in crate::cli) const NONE: &str = "none";
 
 /// Makes the commands that bill one asset.
 pub(in crate::cli) struct BillCommands<'a> {

@@ -2,26 +2,19 @@
 //! idempotency keys and JSON output.
 
 use std::ffi::OsString;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::printed;
+use admin::reachability::check_listening;
+use admin::{cluster_file, dial_out, plain_text};
+use calls::refusals;
+use calls::wait_notice::with_notices;
+use causes::Failure;
 use clap::Args;
 use config::{identity, split_scheme};
-use futures::stream::{FuturesUnordered, StreamExt as _};
-use gridseal_client::{Client, connect, new_nonce, simulated_nodes};
+use gridseal_client::{Client, simulated_nodes};
 use serde::Serialize;
 use terminal::output;
-use tokio::time::timeout;
-
-use super::local_nodes::is_loopback;
-use super::wait_notice::with_notices;
-use super::{cluster_file, dial_out, plain_text};
-use crate::cli::{Failure, refusals};
-
-/// How long a node may take to accept or refuse a connection.
-const CONNECT: Duration = Duration::from_secs(1);
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Clone, Args)]
@@ -121,47 +114,6 @@ impl Credentials {
     }
 }
 
-/// Fails if all of these nodes refuse connections, since there is then no cluster to wait for, or if retrying
-/// can't help because their certificates are refused.
-pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Failure> {
-    if simulated_nodes().is_some() {
-        return Ok(());
-    }
-    let mut untrusted = None;
-    let mut attempts: FuturesUnordered<_> = nodes
-        .iter()
-        .map(|node| async move { (node, timeout(CONNECT, connect(node)).await) })
-        .collect();
-    while let Some((node, attempt)) = attempts.next().await {
-        match attempt {
-            Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {}
-            Ok(Err(error)) if error.kind() == ErrorKind::InvalidData => {
-                untrusted.get_or_insert(format!("{node}: {error}"));
-            }
-            // The node is listening, or has another problem that the request itself will report.
-            _ => return Ok(()),
-        }
-    }
-    if let Some(why) = untrusted {
-        return Err(Failure::Usage(why));
-    }
-    let start = if nodes.iter().all(|node| is_loopback(node)) && !cluster_file::is_production() {
-        format!(
-            "Start it with `{}` (and the same --data and --cluster, if any)",
-            printed("up")
-        )
-    } else {
-        format!(
-            "Start each node on its host, with `{}` or as a service",
-            printed("node")
-        )
-    };
-    Err(Failure::Unavailable(format!(
-        "connection refused at {}: is the cluster up? {start}, or name another node with --node",
-        nodes.join(", ")
-    )))
-}
-
 /// The nodes of the command line, else of the simulator, else those of the cluster file that this host can
 /// call, as `host:port` or `https://host:port`.
 pub(in crate::cli) fn addresses(
@@ -193,11 +145,6 @@ pub(in crate::cli) fn addresses(
         Ok(address.to_owned())
     };
     named.iter().map(address).collect()
-}
-
-/// A random idempotency key.
-pub(in crate::cli) fn random_key() -> Result<String, Failure> {
-    Ok(hex::encode(new_nonce()?))
 }
 
 /// Prints JSON on standard output.

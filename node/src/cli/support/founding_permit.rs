@@ -2,14 +2,13 @@
 
 use std::path::Path;
 
-use ::causes::{Cause as _, Command, Remedy, Report, message};
+use ::causes::{Cause as _, Command, Failure, Remedy, Report, message};
 use admin::founding::NewCluster;
 use clap::Args;
 use config::Cluster;
 use ledger::{Genesis, NodeId};
 use protocol::response::node::certificate::named;
-
-use crate::cli::{Failure, causes};
+use terminal::causes;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]

@@ -1,10 +1,7 @@
 //! The option that bounds what commands read of proofs and other parties' files.
 
 use books::InputLimit;
-use books::files::FileError;
 use clap::Args;
-
-use crate::cli::Failure;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Clone, Copy, Debug, Args)]
@@ -21,11 +18,5 @@ impl LimitOption {
         InputLimit {
             max_input_mb: self.max_input_mb,
         }
-    }
-}
-
-impl From<FileError> for Failure {
-    fn from(error: FileError) -> Failure {
-        Failure::Usage(error.to_string())
     }
 }

@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use calls::epoch_clock::{EpochClock, LAST};
+use calls::sealing::EpochList;
+use calls::zone;
+use causes::Failure;
 use clap::{ArgGroup, Args};
 use gridseal_client::Client;
 use jiff::Timestamp;
@@ -9,12 +13,10 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use proofs::bill::Period;
 use protocol::request::balancing::Bill;
+use terminal::text;
 
 use super::client::Connection;
-use super::epoch_clock::{EpochClock, LAST};
-use super::sealing::EpochList;
-use crate::cli::zone::{self, ZoneOption};
-use crate::cli::{Failure, text};
+use super::zone::ZoneOption;
 
 /// The start of the year 2000 in Unix milliseconds. A year or a month that is read as an epoch lies before
 /// it.

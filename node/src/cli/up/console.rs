@@ -6,10 +6,9 @@ use std::io::{self, Write as _};
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::Failure;
+use host::log_queue::LogQueue;
 use terminal::output::{self, Stream};
-
-use crate::cli::Failure;
-use crate::cli::node::log_queue::LogQueue;
 
 /// How long an exiting `up` waits for each blocked stream.
 const LAST_LINES: Duration = Duration::from_secs(1);

@@ -11,32 +11,35 @@ use std::net::{TcpListener, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::{Command, printed};
+use admin::cluster_file::{self, openness};
 use admin::founding::NewCluster;
+use admin::{adoption, local_nodes, plain_text};
+use calls::poll::Poll;
+use calls::wait_notice::WaitNotice;
+use causes::{Command, Failure, printed};
 use clap::Args;
 use config::{Cluster, api_url, identity};
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
 use gridseal_client::Client;
+use host::log_filter;
 use terminal::{errln, outln, output};
 use tokio::signal::unix::{SignalKind, signal};
 
 use self::console::Console;
 use self::narration::Narrator;
-pub(super) use self::readiness::ready;
 use super::children::{Children, Recipe};
+use super::demo;
 use super::demo::live::{self, Live};
 use super::demo::market::{self, StreetMarket};
 use super::fault_controller::FaultController;
-use super::founding_zone::FoundingZone;
-use super::node::founding::Founding;
-use super::node::log_filter;
-use super::printed_commands;
-use super::support::cluster_file::openness;
-use super::support::poll::Poll;
-use super::support::wait_notice::WaitNotice;
-use super::support::{cluster_file, local_nodes, plain_text};
-use super::{ClusterPaths, Failure, demo, help, rules};
+use super::support::cluster_paths;
+use super::support::first_rules::FirstRules;
+use super::support::founding_permit::Founding;
+use super::support::founding_zone::FoundingZone;
+use super::{ClusterPaths, help, printed_commands};
+
+pub(super) use self::readiness::ready;
 
 /// How long to wait for exiting nodes to release their ports. A leader may spend five seconds on its
 /// handover.
@@ -88,7 +91,7 @@ pub(super) struct Up {
     #[arg(long)]
     pub(super) once: bool,
     #[command(flatten)]
-    rules: rules::FirstRules,
+    rules: FirstRules,
     #[command(flatten)]
     zone: FoundingZone,
     #[command(flatten)]
@@ -117,7 +120,7 @@ impl Up {
             return output::print_text(node_count::built_in(self.nodes.map(usize::from))?)
                 .map_err(|error| Failure::Broken(format!("standard output: {error}")));
         }
-        let (cluster, file) = cluster_file::of(&self.place)?;
+        let (cluster, file) = cluster_paths::of(&self.place)?;
         if !cluster.development && self.live {
             let message = "--live continues the demonstration, which only a development cluster can run";
             return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
@@ -225,7 +228,7 @@ impl Up {
         let urls: Vec<String> = ready.iter().map(|address| api_url(address)).collect();
         outln!("{} nodes are ready: {}", ready.len(), urls.join(" "));
         if adopts {
-            let kept = rules::begin_with(&client, &self.place.data, self.rules.number()).await?;
+            let kept = adoption::begin_with(&client, &self.place.data, self.rules.number()).await?;
             if !kept.is_empty() {
                 errln!("{kept}");
             }

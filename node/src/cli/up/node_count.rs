@@ -2,14 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use ::causes::{Command, printed};
+use admin::cluster_file;
+use causes::{Command, Failure, at, printed};
 use config::{Cluster, SHIPPED, Tls, identity};
+use gridseal_client::address::is_loopback;
 use terminal::errln;
 use toml::{Table, Value};
-
-use crate::cli::Failure;
-use crate::cli::support::cluster_file;
-use crate::cli::support::local_nodes::{at, is_loopback};
 
 const HEADER: &str =
     "# Written by `gridseal up --nodes`. `gridseal up --print-cluster` explains the options.\n";

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use calls::leader;
+use calls::poll::Poll;
+use calls::wait_notice::WaitNotice;
+use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
 use terminal::errln;
 use tokio::time::Instant;
 
 use super::PAUSE;
-use crate::cli::Failure;
-use crate::cli::support::leader;
-use crate::cli::support::poll::Poll;
-use crate::cli::support::wait_notice::WaitNotice;
 
 /// How long the nodes may take to be ready.
 const READY: Duration = Duration::from_secs(60);

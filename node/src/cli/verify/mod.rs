@@ -2,31 +2,28 @@
 //! trusted keys.
 //!
 //! This module finds out what kind of files it was given, has [`books::verify`] check them, and prints the
-//! verdict. Only a study's folder is checked here, in [`results`].
+//! verdict. The crate `certifier` checks the folder of a study.
 
 mod bill_verdicts;
 mod conflicts;
-pub(super) mod results;
 mod seal_verdicts;
 mod wording;
 
 use std::path::{Path, PathBuf};
 
-use ::causes::{Accepted, Cause as _, Report, printed};
-use books::InputLimit;
+use ::causes::{Accepted, Cause as _, Failure, Report, printed};
 use books::files::FileError;
 use books::verify::{Error, Recoveries, TrustedKeys, bill, clearing, community, seals};
+use certifier::results;
 use clap::Args;
 use config::identity;
-use ledger::query::certificate::Proof;
 use proofs::bill::ppa_invoice::is_page;
 use proofs::jwks;
 use serde_json::json;
-use terminal::outln;
+use terminal::{causes, outln, text};
 
 use super::support::client;
 use super::support::input_limit::LimitOption;
-use super::{Failure, causes, text};
 
 /// Verify offline a bill, invoices, the proofs from `gridseal call balancing.proof assetId=… epoch=…`, or a
 /// study's folder of results.
@@ -337,9 +334,4 @@ fn check_seals(proofs: &[seals::Source<'_>], trusted: &TrustedKeys) -> Result<St
         return Err(Failure::Refused(conflicts::describe(&several.conflicts, proofs)));
     }
     Ok(seal_verdicts::seals(proofs.len(), &several))
-}
-
-/// Reads a file with the proof of a seal, without checking it.
-pub(super) fn read_seal(file: &Path) -> Result<Proof, Failure> {
-    Ok(seals::parse(&InputLimit::DEFAULT.read(file, 0)?)?)
 }

@@ -1,23 +1,24 @@
 //! Asks a node for the proof of a bill and its causes.
 
-use causes::{Remedy, Report};
+use causes::{Failure, Remedy, Report};
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use proofs::bill::{Cause, Kind, Proof};
 use protocol::request::balancing;
 use protocol::response::books::bill::ProofWithCauses;
 use serde::de::DeserializeOwned;
 
-use crate::cli::Failure;
-
 /// A node's bill. The proof isn't marked as a draft, and accepts nothing.
-pub(super) struct Fetched {
-    pub(super) proof: Proof,
-    pub(super) causes: Vec<Report>,
+pub struct Fetched {
+    /// The proof as the node made it.
+    pub proof: Proof,
+    /// What can make its amount wrong.
+    pub causes: Vec<Report>,
     /// What explains a small amount, but can't make it wrong.
-    pub(super) notes: Vec<String>,
+    pub notes: Vec<String>,
 }
 
-pub(super) async fn fetch(client: &Client, request: balancing::Bill) -> Result<Fetched, Failure> {
+/// Fetches a proof with its causes. A node that checks no bills is a cause itself.
+pub async fn fetch(client: &Client, request: balancing::Bill) -> Result<Fetched, Failure> {
     // The command has causes of its own, so it gets a draft, and then decides on all of them at once.
     let as_draft = request.clone().format("proof_with_causes").draft(true);
     if let Some(ProofWithCauses {

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use causes::Failure;
 use gridseal_client::Client;
 use protocol::request::cluster;
 use protocol::response::node::certificate::AwaitedCertificate;
 use protocol::response::node::status::Status;
 
-use super::poll::Poll;
-use crate::cli::Failure;
+use crate::poll::Poll;
 
 /// How long to wait for the signatures of nodes that work.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -16,21 +16,19 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// What the newest block lacks according to the node that has applied the most. One that is cut off may not
 /// know that block.
-pub(in crate::cli) fn awaited<'a>(
-    statuses: impl IntoIterator<Item = &'a Status>,
-) -> Option<&'a AwaitedCertificate> {
+pub fn awaited<'a>(statuses: impl IntoIterator<Item = &'a Status>) -> Option<&'a AwaitedCertificate> {
     let newest = statuses.into_iter().max_by_key(|status| status.applied)?;
     newest.awaited_certificate.as_ref()
 }
 
 /// Whether a node has applied a log entry, and its actors have finished with it.
-pub(in crate::cli) fn has_checked(status: &Status, index: u64) -> bool {
+pub fn has_checked(status: &Status, index: u64) -> bool {
     status.applied >= index + status.actors.lag
 }
 
 /// The statuses of the nodes that respond. It gives working nodes a moment to sign a new block, so that they
 /// aren't named as missing.
-pub(in crate::cli) async fn statuses_after_signing(client: &Client) -> Result<Vec<Status>, Failure> {
+pub async fn statuses_after_signing(client: &Client) -> Result<Vec<Status>, Failure> {
     let poll = Poll::new(PAUSE, TIMEOUT);
     loop {
         let responses = client.fetch_local_all(&cluster::Status::new()).await?;
@@ -46,7 +44,7 @@ pub(in crate::cli) async fn statuses_after_signing(client: &Client) -> Result<Ve
 }
 
 /// Describes a missing certificate in a sentence without its full stop.
-pub(in crate::cli) fn sentence(awaited: &AwaitedCertificate) -> String {
+pub fn sentence(awaited: &AwaitedCertificate) -> String {
     let mut text = awaited.to_string();
     if let Some(first) = text.get_mut(..1) {
         first.make_ascii_uppercase();

@@ -1,24 +1,26 @@
 //! Tells which epoch it is, for `last` and for warnings.
 
+use causes::Failure;
 use gridseal_client::{ApiRequest, Client, simulated_nodes};
+use jiff::Timestamp;
 use protocol::request::cluster;
 use protocol::response::node::cluster::Genesis;
 
-use crate::cli::Failure;
-use server::base::seams::{Clock as _, SystemClock};
-
 /// The word for the newest epoch that has ended.
-pub(in crate::cli) const LAST: &str = "last";
+pub const LAST: &str = "last";
 
 /// The cluster's epoch length and the current time, in milliseconds.
 #[derive(Clone, Copy)]
-pub(in crate::cli) struct EpochClock {
-    pub(in crate::cli) epoch_ms: u64,
-    pub(in crate::cli) now: u64,
+pub struct EpochClock {
+    /// The length of an epoch.
+    pub epoch_ms: u64,
+    /// The Unix time.
+    pub now: u64,
 }
 
 impl EpochClock {
-    pub(in crate::cli) async fn fetch(client: &Client) -> Result<Self, Failure> {
+    /// Asks a node for the epoch length, and notes the time.
+    pub async fn fetch(client: &Client) -> Result<Self, Failure> {
         let response = client.call(0, &ApiRequest::of(&cluster::Genesis::new())).await?;
         // An idle ledger's time lags, so it is used only in a simulation, where this machine's clock means
         // nothing.
@@ -26,16 +28,17 @@ impl EpochClock {
         let genesis: Genesis = response.parse("cluster.genesis")?;
         Ok(Self {
             epoch_ms: genesis.epoch_ms.max(1),
-            now: simulated.unwrap_or_else(|| SystemClock.now().get()),
+            now: simulated.unwrap_or_else(|| Timestamp::now().as_millisecond().max(0).cast_unsigned()),
         })
     }
 
-    pub(in crate::cli) fn current(self) -> u64 {
+    /// The epoch that is running.
+    pub fn current(self) -> u64 {
         self.now / self.epoch_ms
     }
 
     /// The newest epoch that has ended.
-    pub(in crate::cli) fn last(self) -> Option<u64> {
+    pub fn last(self) -> Option<u64> {
         self.current().checked_sub(1)
     }
 }

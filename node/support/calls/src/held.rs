@@ -1,6 +1,6 @@
 //! Says what lifts the hold of an asset that can't be sealed.
 
-use ::causes::Command;
+use causes::Command;
 use proofs::epoch_text;
 use protocol::id_text::quoted_id;
 use protocol::response::books::seal::Held;
@@ -9,11 +9,11 @@ use protocol::response::books::seal::Held;
 const NAMED: usize = 5;
 
 /// The remedy for `out_of_range`.
-pub(in crate::cli) const CORRECT: &str =
+pub const CORRECT: &str =
     "correct the oversized meter value, or cancel the oversized contract from that epoch on";
 
 /// The remedy for `approval_missing`.
-pub(in crate::cli) fn approve(asset: &str, epoch: u64, epoch_ms: u64) -> String {
+pub fn approve(asset: &str, epoch: u64, epoch_ms: u64) -> String {
     let approve = Command::new("call audit.approve")
         .parameter("assetId", asset)
         .parameter("epoch", epoch_text::start(epoch, epoch_ms))
@@ -25,7 +25,7 @@ pub(in crate::cli) fn approve(asset: &str, epoch: u64, epoch_ms: u64) -> String 
 }
 
 /// An epoch's held assets, each with its code and its remedy.
-pub(in crate::cli) fn describe(held: &[Held], epoch: u64, epoch_ms: u64) -> String {
+pub fn describe(held: &[Held], epoch: u64, epoch_ms: u64) -> String {
     let mut held = Vec::from_iter(held);
     // Causes come before the upstreams that only wait for them.
     held.sort_by_key(|held| held.code == "downstream_open");

@@ -6,16 +6,15 @@
 
 use std::time::Duration;
 
-pub(in crate::cli) use ::admin::status::leadership::is_serving;
+use causes::Failure;
 use gridseal_client::{ApiRequest, ApiResponse, Client, Error};
 use protocol::Call as _;
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
 use tokio::time::timeout;
 
-use super::poll::Poll;
-use super::wait_notice::WaitNotice;
-use crate::cli::Failure;
+use crate::poll::Poll;
+use crate::wait_notice::WaitNotice;
 
 /// How long a command that needs a leader waits for one.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -28,12 +27,13 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// One node's response to `cluster.status`.
 #[derive(Debug)]
-pub(in crate::cli) struct View {
+pub struct View {
     /// The node's position in the client.
-    pub(in crate::cli) position: usize,
-    pub(in crate::cli) status: Status,
+    pub position: usize,
+    /// What it reported.
+    pub status: Status,
     /// The ledger's time on that node, in milliseconds.
-    pub(in crate::cli) now: u64,
+    pub now: u64,
 }
 
 impl View {
@@ -53,7 +53,7 @@ impl View {
 }
 
 /// Asks all nodes for their status. The results are in the client's order.
-pub(in crate::cli) async fn views(client: &Client) -> Result<Vec<Result<View, Error>>, Failure> {
+pub async fn views(client: &Client) -> Result<Vec<Result<View, Error>>, Failure> {
     let responses = client
         .request_all(&ApiRequest::of(&cluster::Status::new()))
         .await?;
@@ -64,7 +64,7 @@ pub(in crate::cli) async fn views(client: &Client) -> Result<Vec<Result<View, Er
 }
 
 /// Orders nodes from the least to the best informed.
-pub(in crate::cli) fn rank(status: &Status) -> impl Ord + use<> {
+pub fn rank(status: &Status) -> impl Ord + use<> {
     (
         is_serving(status),
         status.majority,
@@ -75,7 +75,7 @@ pub(in crate::cli) fn rank(status: &Status) -> impl Ord + use<> {
 }
 
 /// The view of the best-informed node that responds. Its leader is not confirmed.
-pub(in crate::cli) async fn best_view(client: &Client) -> Result<View, Failure> {
+pub async fn best_view(client: &Client) -> Result<View, Failure> {
     let views = views(client).await?.into_iter();
     // Among errors, prefer one that may be temporary, so that the caller retries.
     let best = views.max_by_key(|view| {
@@ -93,7 +93,7 @@ pub(in crate::cli) async fn best_view(client: &Client) -> Result<View, Failure> 
 /// Has a majority confirm the leader that the node at `position` named in `before`. Returns that node's view
 /// afterwards, which reflects every write acknowledged before this call, or `None` if the leader wasn't
 /// confirmed.
-pub(in crate::cli) async fn confirm(client: &Client, position: usize, before: &Status) -> Option<View> {
+pub async fn confirm(client: &Client, position: usize, before: &Status) -> Option<View> {
     if !is_serving(before) {
         return None;
     }
@@ -114,12 +114,12 @@ pub(in crate::cli) async fn confirm(client: &Client, position: usize, before: &S
 }
 
 /// Waits for a confirmed leader, and returns the view of a node that is up to date.
-pub(in crate::cli) async fn wait(client: &Client) -> Result<View, Failure> {
+pub async fn wait(client: &Client) -> Result<View, Failure> {
     require_within(client, TIMEOUT).await
 }
 
 /// Like [`wait`], with this time limit.
-pub(in crate::cli) async fn require_within(client: &Client, limit: Duration) -> Result<View, Failure> {
+pub async fn require_within(client: &Client, limit: Duration) -> Result<View, Failure> {
     let view = wait_within(client, limit).await?;
     match view.status.leader {
         Some(_) => Ok(view),
@@ -129,12 +129,12 @@ pub(in crate::cli) async fn require_within(client: &Client, limit: Duration) -> 
 
 /// Like [`wait`], for commands that also work without a majority. After a few seconds it returns the best
 /// view, with no leader.
-pub(in crate::cli) async fn wait_briefly(client: &Client) -> Result<View, Failure> {
+pub async fn wait_briefly(client: &Client) -> Result<View, Failure> {
     wait_within(client, ELECTION).await
 }
 
 /// Like [`wait_briefly`], with this time limit.
-pub(in crate::cli) async fn wait_within(client: &Client, limit: Duration) -> Result<View, Failure> {
+pub async fn wait_within(client: &Client, limit: Duration) -> Result<View, Failure> {
     let poll = Poll::new(PAUSE, limit);
     let notice = WaitNotice::new();
     loop {
@@ -167,12 +167,19 @@ fn no_leader(status: &Status) -> String {
 }
 
 /// A response for tests: that of a ready leader of three nodes, with these `fields` replaced.
-#[cfg(test)]
-pub(in crate::cli) fn example_status(fields: &serde_json::Value) -> Status {
+#[doc(hidden)]
+pub fn example_status(fields: &serde_json::Value) -> Status {
     let minimal = include_str!("../../../core/protocol/src/response/node/minimal_status.json");
     let mut status: serde_json::Value = serde_json::from_str(minimal).expect("JSON");
     for (name, value) in fields.as_object().expect("an object") {
         status[name] = value.clone();
     }
     serde_json::from_value(status).expect("a status")
+}
+
+/// Whether a node names a leader and has caught up since its start. Each alarm is also listed in `missing`,
+/// but is ignored here, because admins must be able to repair a cluster that has one.
+pub fn is_serving(status: &Status) -> bool {
+    let missing = status.missing.len();
+    status.leader.is_some() && !status.removed && !status.disk_hung && missing <= status.alarms.len()
 }

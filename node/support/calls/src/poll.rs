@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 /// The interval and the time limit of a polling loop, which checks its condition and then calls
 /// [`Poll::again`].
 #[derive(Debug)]
-pub(in crate::cli) struct Poll {
+pub struct Poll {
     interval: Duration,
     limit: Duration,
     started: Instant,
@@ -15,7 +15,7 @@ pub(in crate::cli) struct Poll {
 
 impl Poll {
     /// Starts the clock. With a `limit` of [`Duration::MAX`], the time is never up.
-    pub(in crate::cli) fn new(interval: Duration, limit: Duration) -> Self {
+    pub fn new(interval: Duration, limit: Duration) -> Self {
         Self {
             interval,
             limit,
@@ -25,7 +25,7 @@ impl Poll {
 
     /// Sleeps until the next check is due. Returns `false` at once if the time is up.
     #[must_use]
-    pub(in crate::cli) async fn again(&self) -> bool {
+    pub async fn again(&self) -> bool {
         let remaining = self.limit.saturating_sub(self.started.elapsed());
         if remaining.is_zero() {
             return false;

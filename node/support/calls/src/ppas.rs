@@ -1,15 +1,14 @@
 //! Reads PPAs with their history.
 
+use causes::Failure;
 use gridseal_client::Client;
 use protocol::request::contract::History;
 use protocol::response::books::ppa::Ppa;
 
-use crate::cli::Failure;
-
 const PAGE: usize = 1000;
 
 /// The PPAs that the client may read, oldest first: all, or those with an asset on either side.
-pub(in crate::cli) async fn of(client: &Client, asset: Option<&str>) -> Result<Vec<Ppa>, Failure> {
+pub async fn of(client: &Client, asset: Option<&str>) -> Result<Vec<Ppa>, Failure> {
     let mut all = Vec::new();
     loop {
         let mut request = History::new().limit(PAGE).offset(all.len());

@@ -3,13 +3,14 @@
 
 use std::sync::OnceLock;
 
-use ::causes::{Command, printed};
+use causes::{Command, printed};
 use config::identity::key_x;
 use gridseal_client::ApiResponse;
 use ledger::{PublicKey, Role, Scope};
 use protocol::id_text::quoted_id;
 
-pub(super) const NEEDS_KEY: &str = "this needs your key: pass --key FILE or set GRIDSEAL_KEY";
+/// What a user without a key is told.
+pub const NEEDS_KEY: &str = "this needs your key: pass --key FILE or set GRIDSEAL_KEY";
 
 const SCOPE_MEANS: &str = "where SCOPE is an asset's id, or a prefix such as barn/";
 
@@ -25,14 +26,14 @@ static KEY: OnceLock<Option<PublicKey>> = OnceLock::new();
 static NEED: OnceLock<Need> = OnceLock::new();
 
 /// From now on, refusals are worded for a command that takes `--key`, and was given this one.
-pub(super) fn reword_for(key: Option<PublicKey>) {
+pub fn reword_for(key: Option<PublicKey>) {
     KEY.get_or_init(|| key);
     gridseal_client::reword_refusals(|response| reword(response, KEY.get()?.as_ref(), NEED.get()));
 }
 
 /// Declares the role that this command needs. Most commands read before they write, so a node would name only
 /// `reader`, and to an unknown key it names no role at all.
-pub(super) fn needs(role: Role, scope: Option<&str>) {
+pub fn needs(role: Role, scope: Option<&str>) {
     NEED.get_or_init(|| Need {
         role,
         scope: scope.map(str::to_owned),
@@ -107,7 +108,7 @@ fn covers(wide: &str, narrow: &str) -> bool {
 }
 
 /// A clause that says who can give a key this role, and with which command.
-pub(super) fn how_to_grant(role: Role, scope: Option<&str>, key: Option<&PublicKey>) -> String {
+pub fn how_to_grant(role: Role, scope: Option<&str>, key: Option<&PublicKey>) -> String {
     let grantors = if role.is_granted_by_operator() {
         "the asset's operator or the admins"
     } else {

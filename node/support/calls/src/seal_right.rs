@@ -1,30 +1,33 @@
 //! Decides whether the client's key may seal whole epochs, before a command tries or advises that.
 
-use ::causes::printed;
+use causes::{Failure, printed};
 use config::identity::key_x;
 use gridseal_client::Client;
 use proofs::bill::MOST_EPOCHS;
 use proofs::epoch_text;
 use protocol::request::{access, cluster};
 use protocol::response::node::access::ListedGrant;
-
-use crate::cli::{Failure, text};
+use terminal::text;
 
 /// Whom a key that may not seal has to ask.
-pub(in crate::cli) const SEALING_PARTY: &str = "a party with the role `operator` on `*`";
+pub const SEALING_PARTY: &str = "a party with the role `operator` on `*`";
 
 /// Who can seal whole epochs.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::cli) enum Sealer {
+pub enum Sealer {
+    /// The client's key may.
     Client,
     /// The nodes seal each epoch automatically, `grace` epochs after its end.
     Nodes {
+        /// The number of epochs that they wait.
         grace: u64,
     },
+    /// The key may not, and automatic sealing is off.
     Nobody,
 }
 
-pub(in crate::cli) async fn sealer(client: &Client) -> Result<Sealer, Failure> {
+/// Finds out from the key's roles and the cluster's policy who would seal.
+pub async fn sealer(client: &Client) -> Result<Sealer, Failure> {
     let Some(key) = client.signer().map(|key| key_x(&key)) else {
         return Ok(Sealer::Client);
     };
@@ -47,7 +50,7 @@ pub(in crate::cli) async fn sealer(client: &Client) -> Result<Sealer, Failure> {
 
 /// Whether `gridseal seal` is good advice for this client. If the nodes don't tell, it is, since its refusal
 /// names the missing role.
-pub(in crate::cli) async fn may_seal(client: &Client) -> bool {
+pub async fn may_seal(client: &Client) -> bool {
     if client.signer().is_none() {
         let genesis = client.fetch(0, &cluster::Genesis::new()).await;
         return genesis.map_or(true, |genesis| genesis.development);
@@ -56,7 +59,7 @@ pub(in crate::cli) async fn may_seal(client: &Client) -> bool {
 }
 
 /// A clause that follows a condition, and says how to get these epochs sealed.
-pub(in crate::cli) fn how_to_seal(may_seal: bool, first: u64, last: u64, epoch_ms: u64) -> String {
+pub fn how_to_seal(may_seal: bool, first: u64, last: u64, epoch_ms: u64) -> String {
     if !may_seal {
         return format!(
             "ask {SEALING_PARTY} to seal the epochs from {} to {}",
@@ -75,7 +78,7 @@ pub(in crate::cli) fn how_to_seal(may_seal: bool, first: u64, last: u64, epoch_m
 
 /// Whether `--seal` should seal. If the key may not and the nodes seal by themselves, it says so and returns
 /// false.
-pub(in crate::cli) async fn check(client: &Client) -> Result<bool, Failure> {
+pub async fn check(client: &Client) -> Result<bool, Failure> {
     match sealer(client).await? {
         Sealer::Client => Ok(true),
         Sealer::Nodes { grace } => {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
 use proofs::epoch_text;
 use protocol::Call as _;
@@ -10,26 +11,25 @@ use protocol::response::books::epoch::EpochSummary;
 use protocol::response::books::seal::EpochResult;
 use serde_json::json;
 
-use super::client::random_key;
-use super::epoch_clock::EpochClock;
-use super::held;
-use crate::cli::Failure;
+use crate::epoch_clock::EpochClock;
+use crate::held;
+use crate::idempotency::random_key;
 
 /// The most that `balancing.epochs` returns.
 const PAGE: usize = 1_000;
 
 /// The progress of some epochs.
 #[derive(Default)]
-pub(in crate::cli) struct EpochList {
+pub struct EpochList {
     /// Those in which anything is booked.
-    pub(in crate::cli) used: Vec<EpochSummary>,
+    pub used: Vec<EpochSummary>,
     /// The node that answered last. The read was linearizable, so its local state is at least as recent.
-    pub(in crate::cli) node: String,
+    pub node: String,
 }
 
 impl EpochList {
     /// Lists these epochs, which must be ascending.
-    pub(in crate::cli) async fn read(client: &Client, mut epochs: &[u64]) -> Result<Self, Failure> {
+    pub async fn read(client: &Client, mut epochs: &[u64]) -> Result<Self, Failure> {
         let mut list = Self::default();
         while let Some(last) = epochs.last() {
             let ask = ApiRequest::of(&Epochs::new().before(last + 1).limit(PAGE));
@@ -47,7 +47,7 @@ impl EpochList {
     }
 
     /// Those that have been sealed.
-    pub(in crate::cli) fn sealed(&self) -> BTreeSet<u64> {
+    pub fn sealed(&self) -> BTreeSet<u64> {
         let sealed = self.used.iter().filter(|listed| match &listed.counts {
             Some(counts) => counts.seals > 0,
             None => listed.archived || listed.all_sealed == Some(true),
@@ -56,17 +56,14 @@ impl EpochList {
     }
 
     /// Those that need no new seal.
-    pub(in crate::cli) fn up_to_date(&self) -> BTreeSet<u64> {
+    pub fn up_to_date(&self) -> BTreeSet<u64> {
         let known = self.used.iter().filter(|listed| listed.up_to_date == Some(true));
         known.map(|listed| listed.epoch).collect()
     }
 }
 
 /// Those of these consecutive epochs that need no seal, including empty ones.
-pub(in crate::cli) async fn needing_no_seal(
-    client: &Client,
-    epochs: &[u64],
-) -> Result<BTreeSet<u64>, Failure> {
+pub async fn needing_no_seal(client: &Client, epochs: &[u64]) -> Result<BTreeSet<u64>, Failure> {
     let mut found = BTreeSet::new();
     for page in epochs.chunks(PAGE) {
         let end = page[page.len() - 1] + 1;
@@ -83,7 +80,7 @@ pub(in crate::cli) async fn needing_no_seal(
 ///
 /// # Errors
 /// `Refused` if an epoch can't be sealed completely.
-pub(in crate::cli) async fn seal_epochs(
+pub async fn seal_epochs(
     client: &Client,
     node: usize,
     mut epochs: &[u64],
@@ -102,10 +99,7 @@ pub(in crate::cli) async fn seal_epochs(
 }
 
 /// The next epochs that need a seal because of a lifetime cap. The request then continues after them.
-pub(in crate::cli) async fn next_due_for_caps(
-    client: &Client,
-    request: &mut DueForCaps,
-) -> Result<Vec<u64>, Failure> {
+pub async fn next_due_for_caps(client: &Client, request: &mut DueForCaps) -> Result<Vec<u64>, Failure> {
     let response = client.call(0, &ApiRequest::of(&*request)).await?;
     // A node of 0.12.0 lacks the action, and so its cluster has no such caps.
     if response.code() == "unknown_action" {
@@ -118,7 +112,7 @@ pub(in crate::cli) async fn next_due_for_caps(
 }
 
 /// Seals the epochs whose lifetime caps have changed, and returns the number that got new seals.
-pub(in crate::cli) async fn seal_changed_caps(client: &Client, node: usize) -> Result<usize, Failure> {
+pub async fn seal_changed_caps(client: &Client, node: usize) -> Result<usize, Failure> {
     let mut request = DueForCaps::new();
     let mut sealed = 0;
     loop {
@@ -131,7 +125,7 @@ pub(in crate::cli) async fn seal_changed_caps(client: &Client, node: usize) -> R
 }
 
 /// Fails if the epoch has assets that could not be sealed.
-pub(in crate::cli) async fn require_complete(client: &Client, result: &EpochResult) -> Result<(), Failure> {
+pub async fn require_complete(client: &Client, result: &EpochResult) -> Result<(), Failure> {
     if result.held.is_empty() {
         return Ok(());
     }
@@ -146,7 +140,7 @@ pub(in crate::cli) async fn require_complete(client: &Client, result: &EpochResu
 
 /// Seals as many of these epochs as the node takes in one request, and returns their results. `epochs` must
 /// not be empty.
-pub(in crate::cli) async fn seal_some(
+pub async fn seal_some(
     client: &Client,
     node: usize,
     epochs: &[u64],
@@ -166,7 +160,7 @@ pub(in crate::cli) async fn seal_some(
 
 /// Seals one epoch, or its part `under` an asset, and returns the result in the form of
 /// `balancing.sealEpochs`.
-pub(in crate::cli) async fn seal_one(
+pub async fn seal_one(
     client: &Client,
     node: usize,
     epoch: u64,

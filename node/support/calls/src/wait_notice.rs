@@ -18,7 +18,7 @@ const LONGEST: Duration = Duration::from_secs(60);
 
 /// Prints what is being waited for, with exponential backoff.
 #[derive(Debug)]
-pub(in crate::cli) struct WaitNotice(Mutex<Backoff>);
+pub struct WaitNotice(Mutex<Backoff>);
 
 #[derive(Debug, Clone, Copy)]
 struct Backoff {
@@ -26,9 +26,15 @@ struct Backoff {
     pause: Duration,
 }
 
+impl Default for WaitNotice {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl WaitNotice {
     /// Starts the timer.
-    pub(in crate::cli) fn new() -> Self {
+    pub fn new() -> Self {
         Self(Mutex::new(Backoff {
             last: Instant::now(),
             pause: FIRST,
@@ -36,7 +42,7 @@ impl WaitNotice {
     }
 
     /// Prints the notice if one is due. It may be called at any rate.
-    pub(in crate::cli) fn on(&self, what: &str) {
+    pub fn on(&self, what: &str) {
         if self.0.lock().due(Instant::now()) {
             errln!("Still waiting: {what}");
         }
@@ -44,14 +50,14 @@ impl WaitNotice {
 }
 
 /// Makes a client say what its slow calls are waiting for.
-pub(in crate::cli) fn with_notices(client: Client) -> Client {
+pub fn with_notices(client: Client) -> Client {
     let notice = WaitNotice::new();
     client.with_progress(move |what| notice.on(&terminal::printable(what)))
 }
 
 /// Awaits `work`, and says once if it lacks a leader. A node holds a request while it waits for one, so the
 /// client sees only silence.
-pub(in crate::cli) async fn noting_missing_leader<T>(client: &Client, work: impl Future<Output = T>) -> T {
+pub async fn noting_missing_leader<T>(client: &Client, work: impl Future<Output = T>) -> T {
     let watch = async {
         sleep(LEADER_CHECK).await;
         while !lacks_leader(client).await {

@@ -11,10 +11,12 @@
 
 mod accepted;
 mod command;
+mod failure;
 mod message;
 mod report;
 
 pub use accepted::{Accepted, UnknownName};
 pub use command::{Caller, Command, printed, set_caller};
+pub use failure::{Failure, at};
 pub use message::{Mentions, Message, complete};
 pub use report::{Cause, Remedy, Report};

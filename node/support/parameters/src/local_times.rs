@@ -16,7 +16,7 @@ enum Local {
 }
 
 /// Whether the meaning of any of these `key=value` depends on a time zone.
-pub(super) fn need_zone(action: &str, parameters: &[String]) -> bool {
+pub fn need_zone(action: &str, parameters: &[String]) -> bool {
     lacks_zone(action, parameters)
         || parameters
             .iter()
@@ -24,7 +24,7 @@ pub(super) fn need_zone(action: &str, parameters: &[String]) -> bool {
 }
 
 /// Makes the parameters mean in the API what they mean in this zone.
-pub(super) fn localize(action: &str, parameters: &mut Vec<String>, zone: &TimeZone) -> Result<(), String> {
+pub fn localize(action: &str, parameters: &mut Vec<String>, zone: &TimeZone) -> Result<(), String> {
     if *zone == TimeZone::UTC {
         return Ok(());
     }

@@ -4,13 +4,12 @@
 //! A likely slip is a cause, which stops the write. What programs also send on purpose, such as a value of a
 //! few watt-hours, only gets a warning.
 
+use calls::epoch_clock::EpochClock;
 use causes::{Cause, Remedy, Report};
 use ledger::base::units::round_decimal;
 use protocol::spec::{Spec, Unit};
 use serde::Serialize;
 use serde_json::Value;
-
-use crate::cli::support::epoch_clock::EpochClock;
 
 /// The energies that limit a contract or an order. Below [`SMALL_LIMIT_WH`], they were probably meant in
 /// kilowatt-hours.
@@ -25,7 +24,8 @@ const YEAR_MS: u64 = 365 * 86_400_000;
 /// What is probably wrong with a write.
 #[derive(Serialize)]
 #[serde(untagged)]
-pub(super) enum Slip {
+#[expect(missing_docs, reason = "each variant describes its fields")]
+pub enum Slip {
     /// `count` plain numbers of a parameter look like another unit. The first is `value`.
     DoubtfulUnit {
         parameter: &'static str,
@@ -49,10 +49,11 @@ impl Cause for Slip {
 
 /// What the check of a write has found.
 #[derive(Default)]
-pub(super) struct Findings {
-    pub(super) causes: Vec<Report>,
+pub struct Findings {
+    /// The likely slips, which stop the write.
+    pub causes: Vec<Report>,
     /// To be shown if the write succeeds.
-    pub(super) warnings: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 /// Why a number was probably meant in another unit.
@@ -143,7 +144,7 @@ fn number(value: &Value) -> Option<f64> {
 }
 
 /// Checks the energies and prices, except for the parameters in `explicit`, which had a unit.
-pub(super) fn check(spec: &Spec, items: &[Value], explicit: &[&str]) -> Findings {
+pub fn check(spec: &Spec, items: &[Value], explicit: &[&str]) -> Findings {
     let mut findings = Findings::default();
 
     let objects = Vec::from_iter(items);
@@ -246,7 +247,7 @@ fn missing_price(spec: &Spec, items: &[Value]) -> Option<Report> {
 
 /// The latest epoch that the write names by number, with its parameter. A contract may well end years from
 /// now.
-pub(super) fn latest_epoch(spec: &Spec, items: &[Value]) -> Option<(u64, &'static str)> {
+pub fn latest_epoch(spec: &Spec, items: &[Value]) -> Option<(u64, &'static str)> {
     let params = spec.params.iter();
     let params = params.filter(|param| param.unit == Some(Unit::Epoch) && param.name != "valid_until");
     let epoch = |value: &Value| value.as_u64().or_else(|| value.as_str()?.trim().parse().ok());
@@ -261,7 +262,7 @@ pub(super) fn latest_epoch(spec: &Spec, items: &[Value]) -> Option<(u64, &'stati
 }
 
 /// The warning about an epoch that begins a year or more from now.
-pub(super) fn years_ahead((epoch, name): (u64, &str), clock: EpochClock) -> Option<String> {
+pub fn years_ahead((epoch, name): (u64, &str), clock: EpochClock) -> Option<String> {
     let distance = match epoch.saturating_mul(clock.epoch_ms).saturating_sub(clock.now) / YEAR_MS {
         0 => return None,
         1 => "a year".to_owned(),

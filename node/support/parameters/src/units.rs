@@ -3,13 +3,12 @@
 //! A parameter's declared unit decides what it accepts. Plain numbers and `key:=JSON` are never changed, and
 //! words are left to the node.
 
+use calls::epoch_clock::{EpochClock, LAST};
+use formatting::quantity::{self, Quantity, QuantityError};
 use protocol::input::Json;
 use protocol::input::epochs::{DayEdge, dated};
 use protocol::spec::{Param, Unit};
 use protocol::{request, schema};
-
-use crate::cli::support::epoch_clock::{EpochClock, LAST};
-use formatting::quantity::{self, Quantity, QuantityError};
 
 const EPOCH: &str = "an epoch's number, `last` for the last one that has ended, or a time such as 2026-12-01T12:00+01:00 (without an offset, in the cluster's time zone)";
 
@@ -31,7 +30,7 @@ fn form(quantity: Quantity) -> String {
 }
 
 /// The placeholder for a value of this unit in the help, and how to write such a value.
-pub(super) fn describe(unit: Unit) -> Option<(&'static str, String)> {
+pub fn describe(unit: Unit) -> Option<(&'static str, String)> {
     match unit {
         Unit::Epoch => Some(("EPOCH", EPOCH.to_owned())),
         Unit::Price => Some(("PRICE", form(Quantity::Price))),
@@ -74,22 +73,22 @@ fn convertible<'a>(action: &str, parameter: &'a str) -> Option<(&'static Param, 
 }
 
 /// Whether [`convert`] needs a clock for this parameter.
-pub(super) fn needs_clock(action: &str, parameter: &str) -> bool {
+pub fn needs_clock(action: &str, parameter: &str) -> bool {
     convertible(action, parameter).is_some_and(|(param, _)| param.unit == Some(Unit::Epoch))
 }
 
 /// The parameter's name, if its value is more than a plain number.
-pub(super) fn name_if_explicit(action: &str, parameter: &str) -> Option<&'static str> {
+pub fn name_if_explicit(action: &str, parameter: &str) -> Option<&'static str> {
     convertible(action, parameter).map(|(param, _)| param.name)
 }
 
 /// Whether this parameter is the epoch `last`, whose number changes with time.
-pub(super) fn is_last_epoch(action: &str, parameter: &str) -> bool {
+pub fn is_last_epoch(action: &str, parameter: &str) -> bool {
     convertible(action, parameter).is_some_and(|(_, text)| text == LAST)
 }
 
 /// Returns the parameter with its value in the API's unit.
-pub(super) fn convert(action: &str, parameter: &str, clock: Option<EpochClock>) -> Result<String, String> {
+pub fn convert(action: &str, parameter: &str, clock: Option<EpochClock>) -> Result<String, String> {
     let Some((param, text)) = convertible(action, parameter) else {
         return Ok(parameter.to_owned());
     };

@@ -2,22 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use ::causes::{Report, complete};
+use causes::{Failure, Report, complete};
 use clap::builder::PossibleValuesParser;
 
-use super::{Failure, text};
+use crate::text;
 
 /// The maximum number of causes of one name that are printed. `--json` has all.
 const MAX_PER_NAME: usize = 10;
 
 /// The parser of a command's `--accept`, given the names of each type of cause that it can meet.
-pub(super) fn names(lists: &[&[&'static str]]) -> PossibleValuesParser {
+pub fn names(lists: &[&[&'static str]]) -> PossibleValuesParser {
     PossibleValuesParser::new(BTreeSet::from_iter(lists.concat()))
 }
 
 /// Prints the open causes with their remedies, and returns the command's failure. `consequence` says what
 /// the command has left undone, such as "nothing was written".
-pub(super) fn stop(consequence: &str, open: &[Report]) -> Failure {
+pub fn stop(consequence: &str, open: &[Report]) -> Failure {
     print(open);
 
     let options = names_of(open).into_iter().map(|name| format!("--accept {name}"));
@@ -28,22 +28,22 @@ pub(super) fn stop(consequence: &str, open: &[Report]) -> Failure {
 }
 
 /// Prints causes with their remedies to standard error.
-pub(super) fn print(reports: &[Report]) {
+pub fn print(reports: &[Report]) {
     for line in lines(reports) {
         text::note(&line);
     }
 }
 
 /// Repeats the causes that the user has accepted, on standard error.
-pub(super) fn note_accepted(reports: &[Report]) {
+pub fn note_accepted(reports: &[Report]) {
     for report in reports {
         text::note(&format!("accepted {}: {}.", report.name, message_of(report)));
     }
 }
 
 /// Prints the causes to standard output, for `--json`.
-pub(super) fn print_json(reports: &[Report]) {
-    terminal::outln!("{:#}", serde_json::json!({ "causes": reports }));
+pub fn print_json(reports: &[Report]) {
+    crate::outln!("{:#}", serde_json::json!({ "causes": reports }));
 }
 
 fn message_of(report: &Report) -> String {
@@ -97,42 +97,9 @@ fn lines(reports: &[Report]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use ::causes::{Cause as _, Command, Remedy};
-    use clap::CommandFactory as _;
-    use config::Exposure;
+    use ::causes::{Command, Remedy};
 
     use super::*;
-    use crate::cli::Cli;
-
-    fn accepted_names(command: &clap::Command, names: &mut BTreeSet<String>) {
-        let options = command.get_arguments();
-        for option in options.filter(|option| option.get_long() == Some("accept")) {
-            let values = option.get_possible_values();
-            assert!(!values.is_empty(), "{} must list its causes", command.get_name());
-            names.extend(values.iter().map(|value| value.get_name().to_owned()));
-        }
-        for subcommand in command.get_subcommands() {
-            accepted_names(subcommand, names);
-        }
-    }
-
-    #[test]
-    fn the_reference_lists_each_cause_with_a_remedy_and_no_other() {
-        let mut names = BTreeSet::new();
-        accepted_names(&Cli::command(), &mut names);
-        names.extend(Exposure::NAMES.iter().map(|&name| name.to_owned()));
-
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/causes.md");
-        let page = std::fs::read_to_string(path).expect("the reference");
-        let mut listed = BTreeSet::new();
-        for row in page.lines().filter(|line| line.starts_with("| `")) {
-            let cells = Vec::from_iter(row.trim_matches('|').split(" | ").map(str::trim));
-            assert!(cells.len() == 3 && !cells.contains(&""), "{row}");
-            listed.insert(cells[0].trim_matches('`').to_owned());
-        }
-
-        assert_eq!(listed, names);
-    }
 
     #[test]
     fn causes_of_one_name_stand_together_and_share_their_remedy() {

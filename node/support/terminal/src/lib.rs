@@ -1,11 +1,13 @@
 //! What the programs need of a terminal: printing that survives a closed pipe, wrapped help, escaped text,
 //! and progress.
 
+pub mod causes;
 mod escape;
 pub mod help;
 mod numbers;
 pub mod output;
 pub mod progress;
+pub mod text;
 
 pub use escape::printable;
-pub use numbers::{thousands, whole_kwh};
+pub use numbers::{cents, kwh, thousands, whole_kwh};

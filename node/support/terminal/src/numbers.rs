@@ -1,5 +1,7 @@
 //! Formats numbers for a terminal.
 
+use formatting::short_decimal;
+
 /// Formats an integer with a space every three digits: 1 234 567.
 pub fn thousands(number: i128) -> String {
     formatting::grouped(number, ' ')
@@ -8,6 +10,16 @@ pub fn thousands(number: i128) -> String {
 /// Formats watt-hours as whole kilowatt-hours, without the unit.
 pub fn whole_kwh(watt_hours: i64) -> String {
     thousands((i128::from(watt_hours) + 500) / 1_000)
+}
+
+/// Formats watt-hours as exact kilowatt-hours, with the unit.
+pub fn kwh(watt_hours: impl Into<i128>) -> String {
+    short_decimal(watt_hours, 3, 0) + " kWh"
+}
+
+/// Formats a price in millionths of the currency as cents, with the unit.
+pub fn cents(millionths: i64) -> String {
+    short_decimal(millionths, 4, 0) + " ct"
 }
 
 #[cfg(test)]

@@ -1,21 +1,21 @@
 //! Prints sentences that contain commands and text from users' files.
 
-use terminal::printable;
+use causes::Failure;
 
-use super::Failure;
+use crate::printable;
 
 /// Prints a line to standard error.
-pub(in crate::cli) fn note(line: &str) {
-    terminal::errln!("{}", printable(line));
+pub fn note(line: &str) {
+    crate::errln!("{}", printable(line));
 }
 
 /// Prints a line that may contain other parties' ids to standard output.
-pub(in crate::cli) fn say(line: &str) {
-    terminal::outln!("{}", printable(line));
+pub fn say(line: &str) {
+    crate::outln!("{}", printable(line));
 }
 
 /// The same failure with a printable message, which keeps its line breaks.
-pub(in crate::cli) fn printable_failure(mut failure: Failure) -> Failure {
+pub fn printable_failure(mut failure: Failure) -> Failure {
     let (Failure::Refused(message)
     | Failure::Usage(message)
     | Failure::Unavailable(message)

@@ -6,39 +6,40 @@ use std::io::Read as _;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-pub(in crate::cli) use ::admin::local_nodes::ids as local_ids;
+use causes::{Failure, at};
 use config::identity::card::{Card, SignedCard};
 use config::identity::host_certificate::{HostCertificate, host_of};
 use config::{Member, identity};
 use ledger::{Genesis, NodeId};
+use server::base::seams::{Clock as _, SystemClock};
 use terminal::errln;
 
-use super::local_nodes::at;
-use crate::cli::Failure;
-use server::base::seams::{Clock as _, SystemClock};
+use crate::local_nodes::ids as local_ids;
 
 /// The maximum number of bytes read from a card's file. Valid cards are much shorter.
 const MAX_BYTES: u64 = 16 << 10;
 
-pub(in crate::cli) fn read(path: &Path) -> Result<SignedCard, Failure> {
+/// Reads a card, and checks its signatures.
+pub fn read(path: &Path) -> Result<SignedCard, Failure> {
     let mut text = String::new();
     let read = fs::File::open(path).and_then(|file| file.take(MAX_BYTES).read_to_string(&mut text));
     read.map_err(at(path))?;
     Card::parse(&text).map_err(at(path))
 }
 
-pub(in crate::cli) fn has_expired(signed: &SignedCard) -> bool {
+/// Whether the card has a certificate that is no longer valid.
+pub fn has_expired(signed: &SignedCard) -> bool {
     let certificate = signed.certificate.as_ref();
     certificate.is_some_and(|certificate| certificate.expires() < SystemClock.now())
 }
 
 /// Where a party keeps a copy of its own card, if that names a host.
-pub(in crate::cli) fn own_card_path(data: &Path) -> PathBuf {
+pub fn own_card_path(data: &Path) -> PathBuf {
     data.join("card.json")
 }
 
 /// Refuses a party's own card if its certificate has been replaced since.
-pub(in crate::cli) fn check_own_certificate(data: &Path, own: &SignedCard) -> Result<(), Failure> {
+pub fn check_own_certificate(data: &Path, own: &SignedCard) -> Result<(), Failure> {
     if own.certificate.is_none()
         || HostCertificate::load(data, &own.card.api).map_err(Failure::Usage)? == own.certificate
     {
@@ -51,12 +52,12 @@ pub(in crate::cli) fn check_own_certificate(data: &Path, own: &SignedCard) -> Re
 }
 
 /// The cluster's id in groups that can be read aloud.
-pub(in crate::cli) fn fingerprint(genesis: &Genesis) -> String {
+pub fn fingerprint(genesis: &Genesis) -> String {
     Vec::from_iter(genesis.cluster().0.chunks(4).map(hex::encode)).join(" ")
 }
 
 /// A warning for each of a node's addresses that only a listener can use, such as 0.0.0.0.
-pub(in crate::cli) fn unspecified(whose: &str, api: &str, peer: &str) -> Vec<String> {
+pub fn unspecified(whose: &str, api: &str, peer: &str) -> Vec<String> {
     let addresses = [("api", api), ("peer", peer)].into_iter();
     addresses
         .filter(|(_, address)| host_of(address).parse().is_ok_and(|ip: IpAddr| ip.is_unspecified()))
@@ -71,10 +72,7 @@ pub(in crate::cli) fn unspecified(whose: &str, api: &str, peer: &str) -> Vec<Str
 
 /// Warns of a card's addresses if they can't work, or if its certificate vouches for the host of one of the
 /// `others`.
-pub(in crate::cli) fn warn_of_addresses<'a>(
-    signed: &SignedCard,
-    others: impl IntoIterator<Item = &'a Member>,
-) {
+pub fn warn_of_addresses<'a>(signed: &SignedCard, others: impl IntoIterator<Item = &'a Member>) {
     let Card { name, api, peer, .. } = &signed.card;
     for warning in unspecified(&format!("the card of {name:?}"), api, peer) {
         errln!("warning: {warning}.");
@@ -94,12 +92,12 @@ pub(in crate::cli) fn warn_of_addresses<'a>(
 }
 
 /// Where the node's key is stored until the node has an id.
-pub(in crate::cli) fn unnumbered_key_path(data: &Path) -> PathBuf {
+pub fn unnumbered_key_path(data: &Path) -> PathBuf {
     data.join("node.key")
 }
 
 /// The node key in a data directory: a new one, or one that has been moved to `node-<id>/`.
-pub(in crate::cli) fn node_key(data: &Path) -> Option<PathBuf> {
+pub fn node_key(data: &Path) -> Option<PathBuf> {
     let numbered = || Some(identity::node_key_path(data, *local_ids(data).first()?));
     Some(unnumbered_key_path(data))
         .filter(|path| path.is_file())
@@ -107,7 +105,7 @@ pub(in crate::cli) fn node_key(data: &Path) -> Option<PathBuf> {
 }
 
 /// Durably moves the node's key, and any permit to found a cluster, to the directory of its id.
-pub(in crate::cli) fn number_key(data: &Path, path: &Path, id: NodeId) -> Result<(), Failure> {
+pub fn number_key(data: &Path, path: &Path, id: NodeId) -> Result<(), Failure> {
     let numbered = identity::node_key_path(data, id);
     if numbered.exists() && identity::read_key(&numbered)? != identity::read_key(path)? {
         return Err(at(&numbered)(format!(

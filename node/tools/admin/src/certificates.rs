@@ -2,47 +2,49 @@
 
 use std::path::{Path, PathBuf};
 
+use causes::{Failure, at};
 use config::identity::host_certificate::{HostCertificate, NewCertificate, https_files};
 use config::identity::{create_private_dir, node_dir};
 use config::{Cluster, Member, PeerTlsMode};
 use gridseal_client::address::split_scheme;
 use ledger::{NodeId, Timestamp};
 
-use crate::cli::Failure;
-use crate::cli::support::local_nodes::at;
-use crate::cli::support::member_files::{MemberFiles, https_api, is_for};
-use crate::cli::support::plain_text;
+use crate::member_files::{MemberFiles, https_api, is_for};
+use crate::plain_text;
 
 /// A certificate is renewed this long before it expires, which is well before `gridseal status` warns.
 const RENEW_WITHIN_MS: u64 = 60 * 86_400_000;
 
 /// The changes to a cluster's files. Nothing is stored before [`Plan::write`].
-pub(super) struct Plan {
-    pub(super) files: MemberFiles,
+pub struct Plan {
+    /// The cluster file and its bundle, as they will be written.
+    pub files: MemberFiles,
     /// The nodes that serve a generated certificate.
-    pub(super) nodes: Vec<Certified>,
+    pub nodes: Vec<Certified>,
     /// Whether `tls.peers` becomes `preferred`.
-    pub(super) begins_rollout: bool,
+    pub begins_rollout: bool,
 }
 
-pub(super) struct Certified {
+/// A node that has or gets a certificate.
+pub struct Certified {
     /// The node's section, as it was before the plan.
-    pub(super) node: Member,
-    pub(super) expires: Timestamp,
+    pub node: Member,
+    /// When its certificate ends.
+    pub expires: Timestamp,
     /// Whether the bundle lacked the certificate, so that the node has yet to get it.
-    pub(super) is_new: bool,
+    pub is_new: bool,
     directory: PathBuf,
     unsaved: Option<NewCertificate>,
 }
 
 impl Certified {
     /// The file with the certificate and its private key.
-    pub(super) fn key_path(&self) -> PathBuf {
+    pub fn key_path(&self) -> PathBuf {
         https_files(&self.directory).key
     }
 
     /// Whether the node's address gains its `https://`.
-    pub(super) fn was_plain(&self) -> bool {
+    pub fn was_plain(&self) -> bool {
         !split_scheme(&self.node.api).0
     }
 }
@@ -50,11 +52,7 @@ impl Certified {
 impl Plan {
     /// The plan for a cluster that is being founded; `None` if no node needs a certificate. The file may then
     /// be in a form that can't be updated.
-    pub(super) fn of_new_cluster(
-        files: MemberFiles,
-        data: &Path,
-        now: Timestamp,
-    ) -> Result<Option<Plan>, Failure> {
+    pub fn of_new_cluster(files: MemberFiles, data: &Path, now: Timestamp) -> Result<Option<Plan>, Failure> {
         let cluster = files.cluster()?;
         let own_certificates = files.tls()?.https;
         let mut others = cluster
@@ -73,7 +71,7 @@ impl Plan {
 
     /// The plan for a cluster whose nodes may be running. Those in `renewed` get a new certificate in any
     /// case.
-    pub(super) fn of_running_cluster(
+    pub fn of_running_cluster(
         files: MemberFiles,
         data: &Path,
         renewed: &[NodeId],
@@ -146,14 +144,14 @@ impl Plan {
     }
 
     /// Stores the keys, and then the files that refer to them. Repeating an interrupted command completes it.
-    pub(super) fn write(&self) -> Result<(), Failure> {
+    pub fn write(&self) -> Result<(), Failure> {
         for certified in &self.nodes {
             if let Some(certificate) = &certified.unsaved {
                 create_private_dir(&certified.directory).map_err(at(&certified.directory))?;
                 certificate.store(&certified.directory)?;
             }
         }
-        Ok(self.files.write()?)
+        self.files.write()
     }
 }
 

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use causes::Failure;
 use config::{Cluster, Member, split_scheme};
 use futures::future::join_all;
 use gridseal_client::address::{DIAL_OUT_API_DOMAIN, DIAL_OUT_PEER_DOMAIN, is_dial_out};
@@ -15,8 +16,6 @@ use protocol::request::cluster;
 use protocol::response::node::cluster::DialOut;
 use serde_json::Value;
 use tokio::time::timeout;
-
-use crate::Failure;
 
 /// How many characters of a party's name go into its host names. A DNS label has at most 63.
 const MAX_NAME_CHARS: usize = 40;

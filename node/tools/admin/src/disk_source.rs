@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use causes::{Failure, at};
 use config::identity;
 use ledger::{ClusterId, Genesis, NodeId};
 use raft::FileDisk;
@@ -10,8 +11,7 @@ use raft::offline::{Image, Owner};
 use serde::{Deserialize, Serialize};
 use terminal::errln;
 
-use crate::Failure;
-use crate::local_nodes::{self, at};
+use crate::local_nodes;
 
 /// The prefix of the subdirectory in which a recovery keeps a disk's old files.
 pub(crate) const OLD_DATA: &str = "before-";

@@ -8,15 +8,14 @@ use config::identity::{self, IdentityError, os_entropy};
 use formatting::counted;
 use ledger::Genesis;
 use meters::EPOCH_SECONDS;
+use server::base::seams::{Clock as _, SystemClock};
 use terminal::errln;
 
-use super::local_nodes;
-use crate::cli::founding_zone;
-use server::base::seams::{Clock as _, SystemClock};
+use crate::{local_nodes, time_zone};
 
 /// Loads the genesis in `data`. If there is none, founds a cluster, and says on standard error what can't be
 /// changed later. `time_zone` is that of a new cluster.
-pub(in crate::cli) fn found(
+pub fn found(
     data: &Path,
     cluster: &Cluster,
     rules: u32,
@@ -54,7 +53,7 @@ pub(in crate::cli) fn found(
     }
     errln!("{}", notice(&genesis));
     if let Some(zone) = time_zone {
-        errln!("{}", founding_zone::notice(zone));
+        errln!("{}", time_zone::notice(zone));
     }
     // A `Cluster` doesn't tell stated values from defaults. The built-in file states both.
     if !cluster.is_shipped()
@@ -75,7 +74,7 @@ pub(in crate::cli) fn found(
 }
 
 /// What can't be changed about a cluster that was just founded.
-pub(in crate::cli) fn notice(genesis: &Genesis) -> String {
+pub fn notice(genesis: &Genesis) -> String {
     let kind = if genesis.development {
         "development cluster, which accepts unsigned calls"
     } else {
@@ -133,7 +132,7 @@ fn duration(ms: u64) -> String {
 }
 
 /// Why no node of this genesis would start with this cluster file, as a clause about the genesis's cluster.
-pub(in crate::cli) fn contradiction(cluster: &Cluster, genesis: &Genesis) -> Option<String> {
+pub(crate) fn contradiction(cluster: &Cluster, genesis: &Genesis) -> Option<String> {
     if cluster.epoch_ms != genesis.epoch_ms {
         return Some(format!("its epochs last {}", duration(genesis.epoch_ms)));
     }

@@ -4,16 +4,13 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use causes::Cause;
+use causes::{Cause, Failure, at};
 use config::identity;
 use ledger::log::generation::Lineage;
 use ledger::{Genesis, NodeId};
 use raft::FileDisk;
 use raft::offline::Image;
 use serde::Serialize;
-
-use crate::Failure;
-use crate::local_nodes::at;
 use server::cluster::recovery::{group_id, has_run};
 
 /// Founders that have only their keys. An empty ledger would reuse the id of a cluster that may have

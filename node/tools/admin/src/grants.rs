@@ -3,7 +3,7 @@
 //! The ledger doesn't record who made a grant, and revoking a key leaves its grants in force. Whoever had a
 //! stolen key could therefore go on reading through another.
 
-use ::causes::{Accepted, Cause, Command, Remedy, Report};
+use ::causes::{Accepted, Cause, Command, Failure, Remedy, Report};
 use config::identity::key_x;
 use gridseal_client::Client;
 use ledger::{Action, PublicKey, Role, Scope};
@@ -13,12 +13,11 @@ use protocol::request::access;
 use protocol::response::node::access::{ListedGrant, Rights};
 use serde::Serialize;
 use serde_json::Value;
-
-use super::{Failure, causes};
+use terminal::causes;
 
 /// A grant that stays in force, although the key that may have made it is revoked.
 #[derive(Serialize)]
-pub(super) struct KeptGrant<'a>(&'a ListedGrant);
+pub struct KeptGrant<'a>(&'a ListedGrant);
 
 impl Cause for KeptGrant<'_> {
     const NAMES: &'static [&'static str] = &["kept-grants"];
@@ -29,7 +28,7 @@ impl Cause for KeptGrant<'_> {
 }
 
 /// The admins, and all grants that the client's key may see.
-pub(super) async fn all(client: &Client) -> Result<Rights, Failure> {
+pub async fn all(client: &Client) -> Result<Rights, Failure> {
     let mut rights = client.fetch(0, &access::List::new()).await?;
     while let Some(offset) = rights.next {
         let page = client.fetch(0, &access::List::new().offset(offset)).await?;
@@ -40,14 +39,15 @@ pub(super) async fn all(client: &Client) -> Result<Rights, Failure> {
 }
 
 /// A key's loss of the right to grant.
-pub(super) struct Revocation {
+pub struct Revocation {
     key: PublicKey,
     /// If the key stays valid: the scope on which it loses the role `operator`.
     only_scope: Option<Scope>,
 }
 
 impl Revocation {
-    pub(super) fn of(action: &Action) -> Option<Revocation> {
+    /// `None` unless the action replaces a key, or revokes the role `operator`.
+    pub fn of(action: &Action) -> Option<Revocation> {
         let (key, only_scope) = match action {
             Action::ReplaceKey { old, .. } => (*old, None),
             Action::Revoke { grant } if grant.role == Role::Operator => {
@@ -59,7 +59,7 @@ impl Revocation {
     }
 
     /// `None` also for malformed parameters, which the request itself will report.
-    pub(super) fn of_call(action: &str, parameters: &Value) -> Option<Revocation> {
+    pub fn of_call(action: &str, parameters: &Value) -> Option<Revocation> {
         let text = |name: &str| Some(Json::Text(parameters[name].as_str()?.to_owned()));
         let (key, only_scope) = match action {
             access::ReplaceKey::NAME => (text("old")?, None),
@@ -73,7 +73,7 @@ impl Revocation {
     }
 
     /// Stops the command until the user has decided on what the key may have granted.
-    pub(super) async fn check(
+    pub async fn check(
         &self,
         client: &Client,
         accepted: &Accepted,

@@ -12,15 +12,24 @@
 //!
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
+pub mod adoption;
 pub mod backup;
+pub mod cards;
+pub mod certificates;
+pub mod cluster_file;
 pub mod dial_out;
 pub mod disk_source;
 pub mod drafts;
-mod failure;
+pub mod fixed_settings;
 pub mod founding;
+pub mod grants;
 pub mod local_nodes;
 pub mod member_files;
+pub mod members;
+pub mod ownership;
+pub mod plain_text;
+pub mod reachability;
 pub mod recovery;
+pub mod signing;
 pub mod status;
-
-pub use failure::Failure;
+pub mod time_zone;

@@ -1,14 +1,21 @@
-//! Finds the nodes that have data or keys in a directory.
+//! Finds the nodes that have data or keys in a directory, and those that are running.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use config::identity;
+use causes::Failure;
+use config::{Cluster, identity};
+use gridseal_client::{Client, Error};
+use ledger::{Genesis, NodeId};
+use protocol::request;
+use protocol::response::node::status::Status;
+use terminal::text;
+
+use crate::dial_out;
+
 pub use gridseal_client::address::is_loopback;
-use ledger::NodeId;
-
-use crate::Failure;
 
 /// The existing directories `DATA/node-<id>/disk`.
 pub fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {
@@ -31,7 +38,45 @@ pub fn ids(data: &Path) -> Vec<NodeId> {
     ids
 }
 
-/// A failure that names the file or directory.
-pub(crate) fn at<E: std::fmt::Display>(path: &Path) -> impl Fn(E) -> Failure {
-    move |error| Failure::Usage(format!("{}: {error}", path.display()))
+/// The answers to `cluster.status` of those nodes of the cluster file that are running and belong to this
+/// genesis.
+pub async fn running(cluster: &Cluster, genesis: &Genesis) -> Result<BTreeMap<NodeId, Status>, Failure> {
+    let client = Client::new(dial_out::callable_apis(cluster), Duration::from_secs(2));
+    let statuses = readable(client.fetch_local_all(&request::cluster::Status::new()).await?)?;
+    let ours = statuses.filter(|status| status.cluster.0 == genesis.cluster());
+    Ok(ours.map(|status| (status.node, status)).collect())
+}
+
+/// The successful responses of several nodes. It warns of a malformed one, so that its node isn't mistaken
+/// for one that is down.
+///
+/// # Errors
+/// If there are only malformed ones. A cluster of an older release would otherwise seem to be stopped.
+pub fn readable<T>(responses: Vec<Result<T, Error>>) -> Result<impl Iterator<Item = T>, Error> {
+    let has_readable = responses.iter().any(Result::is_ok);
+    for response in &responses {
+        if let Err(error @ Error::Impossible(_)) = response {
+            if !has_readable {
+                return Err(error.clone());
+            }
+            text::note(&format!("warning: a node's response was ignored: {error}"));
+        }
+    }
+    Ok(responses.into_iter().flatten())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unreadable_nodes_are_not_taken_for_a_stopped_cluster() {
+        let malformed = Error::Impossible("missing field".to_owned());
+        let down = Error::NoAnswer("refused".to_owned());
+        let read = |responses: Vec<Result<u64, Error>>| readable(responses).map(Vec::from_iter);
+
+        assert_eq!(read(vec![Err(down.clone())]), Ok(Vec::new()));
+        assert_eq!(read(vec![Err(malformed.clone()), Ok(2)]), Ok(vec![2]));
+        assert_eq!(read(vec![Err(down), Err(malformed.clone())]), Err(malformed));
+    }
 }

@@ -11,11 +11,10 @@ use std::os::unix::fs::{MetadataExt as _, fchown};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use causes::Failure;
+use formatting::shell_word as quoted;
 use rustix::fs::{Mode, OFlags, open, openat};
 use terminal::errln;
-
-use crate::cli::Failure;
-use crate::cli::printed_commands::quoted;
 
 /// The depth of the deepest files, as in `node-1/disk/before-…/log/FILE`.
 const DEPTH: usize = 5;
@@ -37,7 +36,7 @@ fn is_another_users(directory: &Metadata) -> bool {
 
 /// Runs a command that writes to these paths. As root, it then changes the owner of the new files, even if
 /// the command failed.
-pub(in crate::cli) async fn preserving(
+pub async fn preserving(
     paths: Vec<PathBuf>,
     command: impl Future<Output = Result<(), Failure>>,
 ) -> Result<(), Failure> {
@@ -56,7 +55,7 @@ pub(in crate::cli) async fn preserving(
 }
 
 /// Warns if root runs a node in another user's directory, because a killed process changes no owners.
-pub(in crate::cli) fn warn_if_root(directory: &Path) {
+pub fn warn_if_root(directory: &Path) {
     if let Some(owner) = fs::metadata(directory).ok().filter(is_another_users)
         && rustix::process::geteuid().is_root()
     {

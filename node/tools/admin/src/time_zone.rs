@@ -2,52 +2,18 @@
 
 use std::path::Path;
 
-use clap::Args;
+use calls::zone;
+use causes::Failure;
 use config::identity;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use terminal::errln;
 
-use super::{Failure, zone};
-
-pub(super) const UTC: &str = "UTC";
-
-// This struct has no doc comment, because clap would put it at the top of the command's help.
-#[derive(Debug, Args)]
-pub(super) struct FoundingZone {
-    /// The cluster's time zone, such as Europe/Berlin, in which commands read dates. A new cluster has this
-    /// machine's by default. An existing cluster without a zone gets this one.
-    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", value_parser = parse_name)]
-    zone: Option<String>,
-}
-
-impl FoundingZone {
-    /// The zone for the cluster in `data`, if that has yet to be founded.
-    pub(super) fn of_new_cluster(&self, data: &Path) -> Result<Option<String>, Failure> {
-        if identity::genesis_path(data).exists() {
-            return Ok(None);
-        }
-
-        let zone = self.zone.clone().or_else(of_machine).ok_or_else(|| {
-            Failure::Usage(
-                "this machine's time zone has no name; give the new cluster one, as in --zone Europe/Berlin"
-                    .to_owned(),
-            )
-        })?;
-        Ok(Some(zone))
-    }
-
-    /// Gives the founded cluster in `data` the zone of the option, if there is one.
-    pub(super) fn apply(&self, data: &Path) -> Result<(), Failure> {
-        match &self.zone {
-            Some(zone) => set_once(data, zone),
-            None => Ok(()),
-        }
-    }
-}
+/// The one name of UTC that clusters use.
+pub const UTC: &str = "UTC";
 
 /// Stores the zone of a founded cluster, unless it has one. Another zone would shift its days and months.
-pub(super) fn set_once(data: &Path, zone: &str) -> Result<(), Failure> {
+pub fn set_once(data: &Path, zone: &str) -> Result<(), Failure> {
     match identity::load_time_zone(data)? {
         Some(stored) if stored == zone => Ok(()),
         Some(stored) => Err(Failure::Usage(format!(
@@ -66,19 +32,20 @@ pub(super) fn set_once(data: &Path, zone: &str) -> Result<(), Failure> {
     }
 }
 
-pub(super) fn notice(zone: &str) -> String {
+/// What the founder of a cluster is told about its zone.
+pub fn notice(zone: &str) -> String {
     format!("The cluster's time zone is {zone}. Commands read dates in it, unless you give --zone.")
 }
 
 /// Reads a zone that bills can name, and returns its IANA name.
-pub(super) fn parse_name(text: &str) -> Result<String, String> {
+pub fn parse_name(text: &str) -> Result<String, String> {
     let zone = zone::parse(text).map_err(|why| why.to_string())?;
     name_of(&zone)
         .ok_or_else(|| "expected a zone such as Asia/Kolkata, or whole hours such as UTC+1".to_owned())
 }
 
 /// The name of this machine's zone; `None` if it has only rules.
-pub(super) fn of_machine() -> Option<String> {
+pub fn of_machine() -> Option<String> {
     if let Some(variable) = std::env::var_os("TZ") {
         return of_variable(variable.to_str()?);
     }

@@ -5,33 +5,33 @@ use ledger::log::outcome::Held;
 use ledger::{Action, Applied, EnvelopeResult, Event, Ledger, Outcome, Statement};
 
 /// An action with its results.
-pub(super) struct Effects<'a> {
-    pub(super) action: &'a Action,
+pub(crate) struct Effects<'a> {
+    pub(crate) action: &'a Action,
     /// One of the entry's answers.
-    pub(super) result: &'a EnvelopeResult,
-    pub(super) applied: &'a Applied,
+    pub(crate) result: &'a EnvelopeResult,
+    pub(crate) applied: &'a Applied,
     /// The state after the whole entry.
-    pub(super) ledger: &'a Ledger,
+    pub(crate) ledger: &'a Ledger,
 }
 
 impl<'a> Effects<'a> {
     /// `None` for a retry, which only repeats the outcome of the first attempt.
-    pub(super) fn outcome(&self) -> Option<&'a Outcome> {
+    pub(crate) fn outcome(&self) -> Option<&'a Outcome> {
         (!self.result.duplicate).then_some(&self.result.outcome)
     }
 
     /// Whether it asked to seal an epoch in which there was nothing to seal.
-    pub(super) fn is_empty_seal(&self) -> bool {
+    pub(crate) fn is_empty_seal(&self) -> bool {
         let outcome = &self.result.outcome;
         held_by(outcome).is_some_and(<[Held]>::is_empty) && seal_count(outcome) == 0
     }
 
     /// The assets that it left open, if it sealed whole epochs.
-    pub(super) fn held(&self) -> Option<&'a [Held]> {
+    pub(crate) fn held(&self) -> Option<&'a [Held]> {
         held_by(self.outcome()?)
     }
 
-    pub(super) fn seals(&self) -> Vec<&'a Sealed> {
+    pub(crate) fn seals(&self) -> Vec<&'a Sealed> {
         let made = self.outcome().map_or(0, seal_count);
         if made == 0 {
             return Vec::new();
@@ -51,7 +51,7 @@ impl<'a> Effects<'a> {
     }
 
     /// The statement of a single added value. Only that shows its direction, which depends on the meter.
-    pub(super) fn added_value(&self) -> Option<Statement> {
+    pub(crate) fn added_value(&self) -> Option<Statement> {
         let Action::Settle { settlements } = self.action else {
             return None;
         };

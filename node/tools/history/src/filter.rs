@@ -1,47 +1,35 @@
 //! Selects the actions that name an asset or a PPA, or that affect it.
 
-use std::str::FromStr;
-
-use clap::Args;
 use ledger::market::Cleared;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::Terms;
 use ledger::{Action, AssetId, ContractId, Epoch, Ledger};
-use protocol::input::ids::normalized;
 
-use super::effects::Effects;
+use crate::effects::Effects;
 
-// This struct has no doc comment, because clap would put it at the top of the command's help.
-#[derive(Debug, Args)]
-pub(super) struct Filter {
-    /// Only actions that name this asset or one of its PPAs, book to it, or seal it.
-    #[arg(long, value_name = "ASSET", value_parser = id::<AssetId>)]
-    asset: Option<AssetId>,
-    /// Only actions that name a version of this PPA, or change what it has delivered.
-    #[arg(long, value_name = "ID", value_parser = id::<ContractId>)]
-    ppa: Option<ContractId>,
-    /// Also show clock ticks, the nodes' signatures, checkpoints, and requests to seal that made no seal.
-    #[arg(long, conflicts_with_all = ["asset", "ppa"])]
-    pub(super) all: bool,
-}
-
-fn id<T: FromStr>(text: &str) -> Result<T, T::Err> {
-    normalized(text).as_deref().unwrap_or(text).parse()
+/// Which actions are shown.
+pub struct Filter {
+    /// Only those that concern this asset.
+    pub asset: Option<AssetId>,
+    /// Only those that concern this PPA.
+    pub ppa: Option<ContractId>,
+    /// Whether routine entries, such as clock ticks, are shown too.
+    pub all: bool,
 }
 
 impl Filter {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.asset.is_none() && self.ppa.is_none()
     }
 
-    pub(super) fn matches(&self, effects: &Effects<'_>) -> bool {
+    pub(crate) fn matches(&self, effects: &Effects<'_>) -> bool {
         self.asset
             .as_ref()
             .is_none_or(|asset| concerns_asset(effects, asset))
             && self.ppa.as_ref().is_none_or(|ppa| concerns_ppa(effects, ppa))
     }
 
-    pub(super) fn matches_clearing(&self, cleared: &Cleared) -> bool {
+    pub(crate) fn matches_clearing(&self, cleared: &Cleared) -> bool {
         let takes_part = |asset: &AssetId| {
             cleared.clearing.market == *asset
                 || cleared

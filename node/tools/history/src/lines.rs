@@ -3,46 +3,57 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use formatting::{list, plural};
+use jiff::tz::TimeZone;
 use ledger::crypto::jws::base64url;
-use ledger::{Action, Applied, Body, Digest, Event, Ledger, Outcome, PublicKey, Role, Timestamp};
+use ledger::{Action, Applied, Body, Digest, Envelope, Event, Ledger, Outcome, PublicKey, Role, Timestamp};
 use raft::Payload;
 use serde::Serialize;
-
-use super::effects::Effects;
-use super::filter::Filter;
-use super::wording::{Calendar, Wording, name};
-use crate::cli::audit::reader::Step;
 use server::audit::record::Record;
+
+use crate::effects::Effects;
+use crate::filter::Filter;
+use crate::reader::Step;
+use crate::wording::{Calendar, Wording, name};
 
 /// The number of a key's characters that the column `signer` shows.
 const KEY_PREFIX: usize = 8;
 
+/// What became of an action.
 #[derive(Clone, Copy, Default, Serialize)]
 #[serde(tag = "status", content = "code", rename_all = "lowercase")]
-pub(super) enum Status {
+pub enum Status {
+    /// It was executed.
     #[default]
     Done,
+    /// It was refused with this code.
     Refused(&'static str),
+    /// It waits for more signatures.
     Pending,
+    /// It applies after a notice period.
     Deferred,
+    /// It was a retry, and changed nothing.
     Repeated,
 }
 
 /// An action, or an event that nobody signed.
 #[derive(Default, Serialize)]
-pub(super) struct Line {
-    pub(super) index: u64,
+pub struct Line {
+    /// The log entry.
+    pub index: u64,
     /// Raft's own entries have no time.
     #[serde(skip)]
-    pub(super) time: Option<Timestamp>,
-    pub(super) signer: Option<String>,
+    pub time: Option<Timestamp>,
+    /// Who signed it, by key and role.
+    pub signer: Option<String>,
     /// In base64url, as all other commands show it.
     key: Option<String>,
+    /// Its result.
     #[serde(flatten)]
-    pub(super) status: Status,
-    pub(super) text: String,
+    pub status: Status,
+    /// What it did, in words.
+    pub text: String,
     /// The entry with the first signature, if this one adds to it or withdraws one.
-    pub(super) requested_in: Option<u64>,
+    pub requested_in: Option<u64>,
 }
 
 /// An action that awaits more signatures.
@@ -55,7 +66,8 @@ struct Request {
     matches: bool,
 }
 
-pub(super) struct Narrator<'a> {
+/// Makes the lines of consecutive records, and links each signature to its request.
+pub struct Narrator<'a> {
     filter: &'a Filter,
     calendar: &'a Calendar,
     /// Sealing a month with few values makes thousands of these.
@@ -64,7 +76,8 @@ pub(super) struct Narrator<'a> {
 }
 
 impl<'a> Narrator<'a> {
-    pub(super) fn new(filter: &'a Filter, calendar: &'a Calendar, shows_empty_seals: bool) -> Narrator<'a> {
+    /// Starts at the genesis.
+    pub fn new(filter: &'a Filter, calendar: &'a Calendar, shows_empty_seals: bool) -> Narrator<'a> {
         Narrator {
             filter,
             calendar,
@@ -74,7 +87,7 @@ impl<'a> Narrator<'a> {
     }
 
     /// The record's lines that pass the filter.
-    pub(super) fn lines(&mut self, step: &Step<'_>) -> Vec<Line> {
+    pub fn lines(&mut self, step: &Step<'_>) -> Vec<Line> {
         let unsigned = |text| Line {
             index: step.index,
             time: step.executed.as_ref().map(|(_, applied)| applied.now),
@@ -234,7 +247,7 @@ fn numbered(noun: &str, numbers: &BTreeSet<u64>) -> String {
 }
 
 /// The ledger has no names of people, so a key is described by its beginning and its main role at the time.
-pub(super) fn signer(ledger: &Ledger, key: &PublicKey) -> String {
+pub(crate) fn signer(ledger: &Ledger, key: &PublicKey) -> String {
     let access = ledger.access();
     if access.gateways().contains(key) {
         return "gateway".to_owned();
@@ -253,4 +266,23 @@ pub(super) fn signer(ledger: &Ledger, key: &PublicKey) -> String {
         }
     }
     prefix.to_owned()
+}
+
+/// Words an action of a disk without its result, for a message of another command.
+pub fn describe(ledger: &Ledger, zone: TimeZone, index: u64, envelope: &Envelope) -> String {
+    let calendar = Calendar {
+        zone,
+        epoch_ms: ledger.epoch_ms().unwrap_or_default(),
+    };
+    let wording = Wording {
+        calendar: &calendar,
+        ledger,
+        has_heading: false,
+    };
+
+    let signer = signer(ledger, &envelope.signer);
+    format!(
+        "Entry {index}, by {signer}: {}",
+        wording.request(&envelope.action, None)
+    )
 }

@@ -2,81 +2,63 @@
 
 use std::fs::{self, File};
 use std::io::ErrorKind;
-use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::path::Path;
 
-use clap::Args;
-use config::{Archiving, identity};
+use admin::disk_source;
+use admin::local_nodes::readable;
+use calls::idempotency;
+use causes::{Failure, at};
+use config::Archiving;
 use gridseal_client::{ApiRequest, Client};
-use jiff::tz::TimeZone;
 use ledger::crypto::jws::base64url_decode;
-use ledger::{Applied, Digest, Entry, Genesis, Ledger, Role};
+use ledger::{Applied, Digest, Entry, Genesis, Ledger};
 use protocol::request;
 use protocol::response::books::audit::{Block, LogChunk};
+use server::audit::record::{self, Record};
+use server::audit::replay::Replay;
+use server::cluster::disk_log;
 use terminal::progress::Progress;
 
-use crate::cli::support::input_limit::LimitOption;
-use crate::cli::support::local_nodes::{at, readable};
-use crate::cli::support::{client, cluster_file, disk_source};
-use crate::cli::{ClusterPaths, Failure, refusals, text};
-use server::audit::NOT_KEPT;
-use server::audit::record::{self, Record};
-use server::audit::replay::{AuditError, Replay};
-use server::cluster::disk_log;
-
-/// How long a node may take to send one chunk.
-const TIMEOUT: Duration = Duration::from_secs(60);
-/// The largest chunk, in base64.
-const MAX_RESPONSE_BYTES: usize = 48 << 20;
-
-// This struct has no doc comment, because clap would put it at the top of the command's help.
-#[derive(Debug, Args)]
-pub(in crate::cli) struct Source {
-    /// A backup, a node's directory or a data directory, instead of the running nodes.
-    #[arg(long, value_name = "DIR", conflicts_with = "node")]
-    from: Option<PathBuf>,
-    /// Nodes to contact, as host:port or http://host:port; by default those of the cluster file.
-    #[arg(long, value_name = "URL")]
-    node: Vec<String>,
-    /// The cluster file that names the nodes.
-    #[arg(long, value_name = "FILE")]
-    cluster: Option<PathBuf>,
-    /// The directory with genesis.json; by default that of the `gridseal up` that runs here, else data.
-    #[arg(long, value_name = "DIR")]
-    data: Option<PathBuf>,
-    #[command(flatten)]
-    credentials: client::Credentials,
-    #[command(flatten)]
-    limit: LimitOption,
+/// A record that has just been replayed.
+pub struct Step<'a> {
+    /// Its log index.
+    pub index: u64,
+    /// The record as it was kept.
+    pub record: &'a Record,
+    /// Its content and results, if it is a valid entry of the ledger.
+    pub(crate) executed: Option<(Entry, Applied)>,
+    /// The state after it.
+    pub(crate) ledger: &'a Ledger,
 }
 
-impl Source {
-    /// Reads the trusted genesis, and checks that `--from` isn't too large to be opened.
-    fn prepare(&mut self) -> Result<(PathBuf, Genesis), Failure> {
-        let path = self.choose_genesis();
-        if !path.exists() {
-            return Err(at(&path)(
-                "no such file; name the genesis that you trust with --genesis",
-            ));
-        }
-        let genesis = identity::read_genesis(&path)?;
+/// Gets each record after it is replayed. An error ends the reading.
+pub type Visitor<'a> = dyn FnMut(&Step<'_>) -> Result<(), Failure> + 'a;
 
-        for disk in self.from.iter().flat_map(|from| disk_source::candidates(from)) {
-            let manifest = config::identity::backup_manifest_path(&disk);
-            let checked = self.limit.get().check_disk(&disk, manifest);
-            checked.map_err(|error| text::printable_failure(error.into()))?;
-        }
-        Ok((path, genesis))
-    }
+/// The index and digest of blocks that the log's source calls certified. The replay must have certified them
+/// too.
+pub type Claims = Vec<(u64, Digest)>;
 
-    /// Starts a replay at the trusted genesis.
-    pub(in crate::cli) fn open(&mut self) -> Result<Reader, Failure> {
-        refusals::needs(Role::Auditor, Some("*"));
+/// A replay, and how far it has read.
+pub struct Reader {
+    /// The trusted genesis.
+    pub genesis: Genesis,
+    /// The state after the records so far.
+    pub replay: Replay,
+    /// The compressed size of what was read.
+    pub bytes: usize,
+    /// The log index from which the nodes withhold the log, because it has orders of open books.
+    pub withheld_from: Option<u64>,
+    /// The number of the chunk to read next.
+    chunk: u64,
+    /// The index after the last replayed entry.
+    next: u64,
+    /// The last replayed record, if it came from a chunk that was still growing and so has to be read again.
+    resume_after: Option<(u64, Record)>,
+}
 
-        let (path, genesis) = self.prepare()?;
-        if !genesis.keeps_log() {
-            return Err(at(&path)(NOT_KEPT));
-        }
+impl Reader {
+    /// Starts a replay at a trusted genesis.
+    pub fn new(genesis: Genesis) -> Result<Reader, Failure> {
         Ok(Reader {
             replay: Replay::new(genesis.clone(), scratch_file()?, Archiving::default().policy()),
             genesis,
@@ -88,130 +70,9 @@ impl Source {
         })
     }
 
-    /// The cluster's time zone, if it is stored beside the trusted genesis.
-    pub(in crate::cli) fn time_zone(&mut self) -> Result<Option<TimeZone>, Failure> {
-        let name = identity::load_time_zone(&self.choose_genesis().with_file_name(""))?;
-        Ok(name.and_then(|name| TimeZone::get(&name).ok()))
-    }
-
-    /// The genesis to trust. It is always a file, because a node's own word for it would prove nothing.
-    fn choose_genesis(&mut self) -> PathBuf {
-        if let Some(file) = &self.credentials.genesis {
-            return file.clone();
-        }
-        if let Some(data) = &self.data {
-            return identity::genesis_path(data);
-        }
-
-        let mut place = ClusterPaths {
-            cluster: self.cluster.clone(),
-            data: cluster_file::DATA.into(),
-        };
-        if self.from.is_some() {
-            cluster_file::follow_up(&mut place);
-        } else if self.cluster.is_none()
-            && self.node.is_empty()
-            && let Some(data) = cluster_file::other_data(&place.data)
-        {
-            let file = identity::genesis_path(&data);
-            text::note(&format!(
-                "Using {}, the genesis of the cluster that runs here.",
-                file.display()
-            ));
-            // A key would otherwise sign its reads for the cluster in the default directory.
-            self.credentials.genesis = Some(file.clone());
-            return file;
-        }
-        identity::genesis_path(&place.data)
-    }
-
-    pub(in crate::cli) async fn connect(&self) -> Result<Client, Failure> {
-        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
-        client::check_listening(&nodes).await?;
-        let client = self.credentials.client(nodes, TIMEOUT)?;
-        Ok(client.with_response_limit(MAX_RESPONSE_BYTES))
-    }
-
-    /// Checks the files that the snapshot of `--from` refers to, and returns their number. A recovery needs
-    /// all of them, although the replay reads only those of the log.
-    pub(super) async fn check_files(&mut self) -> Result<Option<usize>, Failure> {
-        let Some(from) = self.from.clone() else {
-            return Ok(None);
-        };
-        let (_, genesis) = self.prepare()?;
-        let (path, image) = disk_source::open(&from, &genesis).await?;
-        let files = image.attachments();
-
-        let mut damaged = String::new();
-        for file in files {
-            let defect = match image.attachment(file).await {
-                Ok(_) => continue,
-                Err(error) if error.kind() == ErrorKind::NotFound => "missing".to_owned(),
-                Err(error) if error.kind() == ErrorKind::InvalidData => "corrupt".to_owned(),
-                Err(error) => format!("unreadable: {error}"),
-            };
-            damaged += &format!("\n  archive/{} is {defect}", file.name.escape_debug());
-        }
-
-        if damaged.is_empty() {
-            return Ok(Some(files.len()));
-        }
-        Err(Failure::Refused(format!(
-            "the audit failed: {} has damaged files, so no cluster can be recovered from it:{damaged}\nCopy them from a node or another \
-             backup, or take a new backup",
-            path.display()
-        )))
-    }
-
-    /// Replays the log to its present end.
-    pub(in crate::cli) async fn read(
-        &self,
-        reader: &mut Reader,
-        visit: &mut Visitor<'_>,
-    ) -> Result<Claims, Failure> {
-        match &self.from {
-            Some(from) => reader.read_disk(from, visit).await,
-            None => reader.read_nodes(&self.connect().await?, visit).await,
-        }
-    }
-}
-
-/// A record that has just been replayed.
-pub(in crate::cli) struct Step<'a> {
-    pub(in crate::cli) index: u64,
-    pub(in crate::cli) record: &'a Record,
-    /// Its content and results, if it is a valid entry of the ledger.
-    pub(in crate::cli) executed: Option<(Entry, Applied)>,
-    /// The state after it.
-    pub(in crate::cli) ledger: &'a Ledger,
-}
-
-pub(in crate::cli) type Visitor<'a> = dyn FnMut(&Step<'_>) -> Result<(), Failure> + 'a;
-
-/// The index and digest of blocks that the log's source calls certified. The replay must have certified them
-/// too.
-type Claims = Vec<(u64, Digest)>;
-
-/// A replay, and how far it has read.
-pub(in crate::cli) struct Reader {
-    pub(in crate::cli) genesis: Genesis,
-    pub(in crate::cli) replay: Replay,
-    /// The compressed size of what was read.
-    pub(super) bytes: usize,
-    /// The log index from which the nodes withhold the log, because it has orders of open books.
-    pub(in crate::cli) withheld_from: Option<u64>,
-    /// The number of the chunk to read next.
-    chunk: u64,
-    /// The index after the last replayed entry.
-    next: u64,
-    /// The last replayed record, if it came from a chunk that was still growing and so has to be read again.
-    resume_after: Option<(u64, Record)>,
-}
-
-impl Reader {
     /// Returns the newest certified block according to each node, so that no single one can serve a history
     /// of its own.
-    async fn read_nodes(&mut self, client: &Client, visit: &mut Visitor<'_>) -> Result<Claims, Failure> {
+    pub async fn read_nodes(&mut self, client: &Client, visit: &mut Visitor<'_>) -> Result<Claims, Failure> {
         let statuses = Vec::from_iter(readable(
             client.fetch_all(&request::cluster::Status::new()).await?,
         )?);
@@ -239,7 +100,7 @@ impl Reader {
 
     /// Replays the records that are new, asking `node` first. With `last_index`, it shows its progress
     /// through a log of several chunks.
-    pub(in crate::cli) async fn catch_up(
+    pub async fn catch_up(
         &mut self,
         client: &Client,
         mut node: usize,
@@ -297,7 +158,7 @@ impl Reader {
     }
 
     /// Returns the newest certified block according to the disk's snapshot.
-    async fn read_disk(&mut self, from: &Path, visit: &mut Visitor<'_>) -> Result<Claims, Failure> {
+    pub async fn read_disk(&mut self, from: &Path, visit: &mut Visitor<'_>) -> Result<Claims, Failure> {
         let (path, image) = disk_source::open(from, &self.genesis).await?;
         let (kept, certified) = disk_log::read(&image).await.map_err(at(&path))?;
         let tail: Vec<_> = kept.tail_chunks().collect::<Result<_, _>>().map_err(at(&path))?;
@@ -371,19 +232,10 @@ impl Reader {
     }
 }
 
-impl From<AuditError> for Failure {
-    fn from(error: AuditError) -> Failure {
-        match error {
-            AuditError::Mismatch(what) => Failure::Refused(format!("the audit failed: {what}")),
-            AuditError::Io(error) => Failure::Usage(error.to_string()),
-        }
-    }
-}
-
 /// Creates an unlinked temporary file, whose space is freed when the process ends.
 fn scratch_file() -> Result<File, Failure> {
     use std::os::unix::fs::OpenOptionsExt as _;
-    let path = std::env::temp_dir().join(format!("gridseal-audit-{}", client::random_key()?));
+    let path = std::env::temp_dir().join(format!("gridseal-audit-{}", idempotency::random_key()?));
     let file = File::options()
         .read(true)
         .write(true)
@@ -392,4 +244,30 @@ fn scratch_file() -> Result<File, Failure> {
         .open(&path);
     file.and_then(|file| fs::remove_file(&path).map(|()| file))
         .map_err(at(&path))
+}
+
+/// Checks the files that the snapshot of a disk refers to, and returns their number.
+pub async fn check_files(from: &Path, genesis: &Genesis) -> Result<usize, Failure> {
+    let (path, image) = disk_source::open(from, genesis).await?;
+    let files = image.attachments();
+
+    let mut damaged = String::new();
+    for file in files {
+        let defect = match image.attachment(file).await {
+            Ok(_) => continue,
+            Err(error) if error.kind() == ErrorKind::NotFound => "missing".to_owned(),
+            Err(error) if error.kind() == ErrorKind::InvalidData => "corrupt".to_owned(),
+            Err(error) => format!("unreadable: {error}"),
+        };
+        damaged += &format!("\n  archive/{} is {defect}", file.name.escape_debug());
+    }
+
+    if damaged.is_empty() {
+        return Ok(files.len());
+    }
+    Err(Failure::Refused(format!(
+        "the audit failed: {} has damaged files, so no cluster can be recovered from it:{damaged}\nCopy them from a node or another \
+             backup, or take a new backup",
+        path.display()
+    )))
 }

@@ -11,38 +11,42 @@ use ledger::model::contract::ppa::Replacement;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::model::estimate::is_mark;
 use ledger::{Action, AssetId, Epoch, Ledger, Outcome, RosterBatch, Settlement, Statement};
+use protocol::id_text::quoted_id;
+use server::api::summary;
+use terminal::{cents, kwh};
 
-use super::effects::Effects;
-use crate::cli::ppa::wording::{cents, kwh};
-use server::api::{quoted_id, summary};
+use crate::effects::Effects;
 
 /// The maximum number of meters that the summary of a batch names.
 const MAX_NAMED: usize = 3;
 
-pub(super) struct Calendar {
-    pub(super) zone: TimeZone,
-    pub(super) epoch_ms: u64,
+/// Turns epochs into local times.
+pub struct Calendar {
+    /// The zone in which times are shown.
+    pub zone: TimeZone,
+    /// The length of an epoch.
+    pub epoch_ms: u64,
 }
 
 impl Calendar {
     /// `None` after the year 9999.
-    pub(super) fn local(&self, ms: u64) -> Option<ZonedDateTime> {
+    pub fn local(&self, ms: u64) -> Option<ZonedDateTime> {
         let time = jiff::Timestamp::from_millisecond(i64::try_from(ms).ok()?).ok()?;
         Some(time.to_zoned_datetime(self.zone.clone()))
     }
 }
 
 /// Words what one entry did.
-pub(super) struct Wording<'a> {
-    pub(super) calendar: &'a Calendar,
+pub(crate) struct Wording<'a> {
+    pub(crate) calendar: &'a Calendar,
     /// The state after the entry.
-    pub(super) ledger: &'a Ledger,
+    pub(crate) ledger: &'a Ledger,
     /// Whether the line stands below a heading with the entry's date.
-    pub(super) has_heading: bool,
+    pub(crate) has_heading: bool,
 }
 
 impl Wording<'_> {
-    pub(super) fn action(&self, effects: &Effects<'_>) -> String {
+    pub(crate) fn action(&self, effects: &Effects<'_>) -> String {
         let request = self.request(effects.action, effects.added_value());
         match self.result(effects) {
             Some(result) => format!("{request} {result}"),
@@ -51,7 +55,7 @@ impl Wording<'_> {
     }
 
     /// What an action asks for. `added` is its statement, if it has added a single value.
-    pub(super) fn request(&self, action: &Action, added: Option<Statement>) -> String {
+    pub(crate) fn request(&self, action: &Action, added: Option<Statement>) -> String {
         match action {
             Action::AddContract {
                 terms,
@@ -98,7 +102,7 @@ impl Wording<'_> {
         }
     }
 
-    pub(super) fn clearing(&self, Cleared { clearing, .. }: &Cleared) -> String {
+    pub(crate) fn clearing(&self, Cleared { clearing, .. }: &Cleared) -> String {
         let price = clearing.price.map(|price| format!(" at {}", cents(price)));
         format!(
             "The market {} cleared {}: {}{}.",
@@ -367,7 +371,7 @@ impl<'a> Batch<'a> {
 }
 
 /// An id, quoted unless it is one plain word, so that it can't imitate the sentence around it.
-pub(super) fn name(id: impl Display) -> String {
+pub(crate) fn name(id: impl Display) -> String {
     let id = id.to_string();
     if id
         .bytes()

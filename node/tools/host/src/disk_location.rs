@@ -9,9 +9,8 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
+use admin::drafts;
 use server::cluster::restored::State;
-
-use crate::cli::support::drafts;
 
 const STAMP: &str = "location";
 /// The paths that a running node needs. Archive files are not among them, because they can be fetched again.
@@ -31,7 +30,7 @@ fn fingerprint(file: &Metadata) -> String {
 }
 
 /// Returns how to start the node if `disk` was copied since the node last ran.
-pub(super) fn detect_copy(disk: &Path, is_development: bool) -> io::Result<Option<State>> {
+pub(crate) fn detect_copy(disk: &Path, is_development: bool) -> io::Result<Option<State>> {
     let stamp = disk.join(STAMP);
     match fs::read(&stamp) {
         Ok(recorded) => {
@@ -55,7 +54,7 @@ pub(super) fn detect_copy(disk: &Path, is_development: bool) -> io::Result<Optio
 }
 
 /// Writes the `location` file, which marks this directory as the original.
-pub(super) fn stamp(disk: &Path) -> io::Result<()> {
+pub(crate) fn stamp(disk: &Path) -> io::Result<()> {
     let draft = disk.join(format!("{STAMP}.draft"));
     let mut file = File::create(&draft)?;
     file.write_all(fingerprint(&file.metadata()?).as_bytes())?;
@@ -63,7 +62,7 @@ pub(super) fn stamp(disk: &Path) -> io::Result<()> {
 }
 
 /// Completes, with the reason, when the files of a running node have been deleted, moved or replaced.
-pub(super) async fn lost(disk: &Path) -> String {
+pub async fn lost(disk: &Path) -> String {
     // The node holds the lock file open, so no other file gets its inode number.
     let mut lock = None;
     loop {

@@ -3,8 +3,10 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::printed;
-use clap::Args;
+use admin::cluster_file::openness;
+use admin::member_files::{MemberFiles, all_addresses};
+use admin::plain_text;
+use causes::{Failure, at, printed};
 use config::https::HttpsIdentity;
 use config::identity::host_certificate::{HostCertificate, generated_files, https_files};
 use config::identity::{
@@ -13,35 +15,24 @@ use config::identity::{
 use config::{Cluster, HttpsFiles, Member, PeerTlsMode, Tls, split_scheme};
 use ed25519_dalek::SigningKey;
 use gridseal_client::address::is_dial_out;
-use tokio::sync::watch;
-
-use crate::cli::Failure;
-use crate::cli::support::cluster_file::openness;
-use crate::cli::support::local_nodes::at;
-use crate::cli::support::member_files::{MemberFiles, all_addresses};
-use crate::cli::support::plain_text;
 use server::start::Encryption;
+use tokio::sync::watch;
 
 /// How often the key files are read again.
 const REREAD: Duration = Duration::from_millis(250);
 
-#[derive(Debug, Args)]
-pub(super) struct EncryptionFlags {
-    /// Whether connections between nodes use TLS; overrides tls.peers of the cluster file.
-    #[arg(long, value_name = "MODE")]
-    peer_tls: Option<PeerTlsMode>,
-    /// Serve the API over HTTPS with this PEM certificate chain; overrides https_cert of the cluster file.
-    #[arg(long, value_name = "FILE", requires = "https_key")]
-    https_cert: Option<PathBuf>,
-    /// The certificate's PEM private key.
-    #[arg(long, value_name = "FILE", requires = "https_cert")]
-    https_key: Option<PathBuf>,
+/// The settings that replace those of the cluster file.
+pub struct Overrides {
+    /// Whether connections between nodes use TLS.
+    pub peer_tls: Option<PeerTlsMode>,
+    /// The certificate with which the API is served.
+    pub https: Option<HttpsFiles>,
 }
 
-impl EncryptionFlags {
+impl Overrides {
     /// `file` is the cluster file, unless the built-in one is used. Also returns the files of the HTTPS
     /// certificate.
-    pub(super) fn load(
+    pub fn load(
         &self,
         (cluster, file): (&Cluster, Option<&Path>),
         data: &Path,
@@ -60,9 +51,7 @@ impl EncryptionFlags {
             open.extend(plain_text::of_peers(cluster, peers));
         }
 
-        let named = self.https_cert.clone().zip(self.https_key.clone());
-        let files = named.map(|(cert, key)| HttpsFiles { cert, key });
-        let mut files = files.or(tls.https.remove(&identity.node));
+        let mut files = self.https.clone().or(tls.https.remove(&identity.node));
         if let Some(member) = cluster.node(identity.node) {
             let generated = generated_files(data, member.id);
             let (is_https, _) = split_scheme(&member.api);

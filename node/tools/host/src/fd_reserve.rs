@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raft::{BoxFuture, BoxStream, Listener, Network};
-use rustix::process::{Resource, getrlimit};
+use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::io::AsyncWriteExt as _;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
@@ -25,10 +25,11 @@ const LINGER: Duration = Duration::from_millis(250);
 const WARN_EVERY: Duration = Duration::from_secs(10);
 
 /// A network whose listeners leave the reserve free.
-pub(super) struct ReservingNetwork {
-    pub(super) inner: Arc<dyn Network>,
+pub struct ReservingNetwork {
+    /// The network that makes the connections.
+    pub inner: Arc<dyn Network>,
     /// The address at which the node listens for clients.
-    pub(super) clients: String,
+    pub clients: String,
 }
 
 impl Network for ReservingNetwork {
@@ -119,4 +120,23 @@ async fn answer_busy(mut stream: BoxStream) -> io::Result<()> {
     tokio::io::copy(&mut stream, &mut tokio::io::sink())
         .await
         .map(drop)
+}
+
+/// Raises the file descriptor limit as far as allowed, because each client connection needs one.
+pub fn raise_descriptors() {
+    const ENOUGH: u64 = 8_192;
+    /// macOS has no hard limit, but may refuse a soft limit above its `OPEN_MAX`.
+    const WITHOUT_HARD_LIMIT: u64 = 10_240;
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = limit.maximum.or(limit.current.max(Some(WITHOUT_HARD_LIMIT)));
+    if let Err(error) = setrlimit(Resource::Nofile, limit) {
+        tracing::warn!(%error, "can't raise the file descriptor limit");
+    }
+    let limit = getrlimit(Resource::Nofile).current;
+    if limit.is_some_and(|limit| limit < ENOUGH) {
+        tracing::warn!(
+            ?limit,
+            "low file descriptor limit: connections are refused when it is reached; raise the limit (ulimit -n)"
+        );
+    }
 }

@@ -5,10 +5,9 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use admin::{cluster_file, member_files};
 use config::{Cluster, Member};
 use ledger::NodeId;
-
-use crate::cli::support::{cluster_file, member_files};
 use server::backend::Backend as _;
 use server::gateway::Gateway;
 
@@ -17,11 +16,11 @@ type Stamp = Option<(u64, u64, i64, i64)>;
 
 /// Tells whether any of some files has changed.
 #[derive(Clone, Default)]
-pub(super) struct Watched(Vec<(PathBuf, Stamp)>);
+pub struct Watched(Vec<(PathBuf, Stamp)>);
 
 impl Watched {
     /// Notes the files as they are now.
-    pub(super) fn new(paths: impl IntoIterator<Item = PathBuf>) -> Self {
+    pub fn new(paths: impl IntoIterator<Item = PathBuf>) -> Self {
         Watched(
             paths
                 .into_iter()
@@ -31,7 +30,7 @@ impl Watched {
     }
 
     /// Whether a file has changed since the last call.
-    pub(super) async fn has_changed(&mut self) -> bool {
+    pub(crate) async fn has_changed(&mut self) -> bool {
         let paths = Vec::from_iter(self.0.iter().map(|(path, _)| path.clone()));
         match tokio::task::spawn_blocking(move || Watched::new(paths)).await {
             Ok(now) => std::mem::replace(self, now).0 != self.0,
@@ -46,7 +45,7 @@ fn stamp(path: &Path) -> Stamp {
 }
 
 /// Keeps the node's view of the other members' addresses and certificates up to date.
-pub(super) struct MemberMonitor {
+pub struct MemberMonitor {
     file: Option<PathBuf>,
     /// `None` until the first look, because the files may have changed since the node read them.
     watched: Option<Watched>,
@@ -59,7 +58,8 @@ pub(super) struct MemberMonitor {
 }
 
 impl MemberMonitor {
-    pub(super) fn new(file: Option<PathBuf>, cluster: &Cluster) -> Self {
+    /// Follows the file from which `cluster` was read. `None` stands for the built-in one.
+    pub fn new(file: Option<PathBuf>, cluster: &Cluster) -> Self {
         MemberMonitor {
             file,
             watched: None,
@@ -75,7 +75,7 @@ impl MemberMonitor {
 
     /// Reads the files again if they have changed. A node may be added to the file before or after it joins,
     /// so each call compares both.
-    pub(super) async fn update(&mut self, gateway: &Gateway) {
+    pub(crate) async fn update(&mut self, gateway: &Gateway) {
         let has_changed = match &mut self.watched {
             Some(watched) => watched.has_changed().await,
             None => true,
@@ -108,7 +108,7 @@ impl MemberMonitor {
         }
     }
 
-    pub(super) async fn read(&mut self) {
+    pub(crate) async fn read(&mut self) {
         let file = self.file.clone();
         let read = tokio::task::spawn_blocking(move || {
             let path = file.as_deref().unwrap_or(Path::new(cluster_file::HERE));

@@ -6,32 +6,39 @@ use std::time::Duration;
 
 use config::HttpsFiles;
 use config::https::HttpsIdentity;
+use server::base::seams::{Clock as _, SystemClock};
+use server::gateway::Gateway;
 use tokio::signal::unix::Signal;
 use tokio::time::timeout;
 
-use super::file_monitor::{MemberMonitor, Watched};
-use super::log_queue::LogQueue;
-use super::resources;
-use server::base::seams::{Clock as _, SystemClock};
-use server::gateway::Gateway;
+use crate::file_monitor::{MemberMonitor, Watched};
+use crate::log_queue::LogQueue;
+use crate::resources;
 
 const EVERY: Duration = Duration::from_secs(1);
 
-pub(super) struct HostMonitor {
-    pub(super) directory: PathBuf,
-    pub(super) members: MemberMonitor,
+/// What is watched while the node runs.
+pub struct HostMonitor {
+    /// The directory whose free space counts.
+    pub directory: PathBuf,
+    /// Follows the cluster file.
+    pub members: MemberMonitor,
     /// The node's generated certificate. An operator's own is in two files, so only SIGHUP says when both
     /// are complete.
-    pub(super) generated: Watched,
-    pub(super) https: Option<(HttpsIdentity, HttpsFiles)>,
+    pub generated: Watched,
+    /// The certificate that is served, and the files from which it is reloaded.
+    pub https: Option<(HttpsIdentity, HttpsFiles)>,
     /// The address at which clients reach the node.
-    pub(super) api: Option<String>,
-    pub(super) log: Arc<LogQueue>,
-    pub(super) hangup: Signal,
+    pub api: Option<String>,
+    /// The node's log, which counts the lines that it drops.
+    pub log: Arc<LogQueue>,
+    /// SIGHUP, which reloads the certificate.
+    pub hangup: Signal,
 }
 
 impl HostMonitor {
-    pub(super) async fn run(mut self, gateway: &Gateway) -> ! {
+    /// Keeps the node informed until this future is dropped.
+    pub async fn run(mut self, gateway: &Gateway) -> ! {
         let mut low_on = None;
         loop {
             let directory = self.directory.clone();

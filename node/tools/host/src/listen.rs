@@ -4,19 +4,18 @@ use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
+use admin::member_files::{MemberFiles, all_addresses, has_dns_name};
 use config::Member;
 use ledger::NodeId;
 use raft::{BoxFuture, BoxStream, Listener, Network, TcpNetwork};
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
-
-use crate::cli::support::member_files::{MemberFiles, all_addresses, has_dns_name};
 
 /// How many connections may wait to be accepted. The kernel may lower it.
 const BACKLOG: u32 = 4096;
 
 /// TCP whose listeners on `[::]` use IPv4 instead where IPv6 is off.
 #[derive(Clone, Copy)]
-pub(super) struct HostNetwork {
+pub struct HostNetwork {
     /// Whether they also accept IPv4 if the system's default is not to. An operator who wrote `[::]` may rely
     /// on that default, to keep IPv4 clients out or to leave their port to a proxy.
     forces_dual_stack: bool,
@@ -24,7 +23,7 @@ pub(super) struct HostNetwork {
 
 impl HostNetwork {
     /// `cluster_file` is `None` for the built-in one.
-    pub(super) fn of_node(id: NodeId, cluster_file: Option<&Path>) -> HostNetwork {
+    pub fn of_node(id: NodeId, cluster_file: Option<&Path>) -> HostNetwork {
         let files = cluster_file.and_then(|path| MemberFiles::read(path).ok());
         HostNetwork {
             forces_dual_stack: files.is_some_and(|files| files.has_direct_listeners(id)),
@@ -68,7 +67,7 @@ impl Network for HostNetwork {
 }
 
 /// Warns if the node listens at a DNS name that this host resolves only to loopback addresses.
-pub(super) async fn warn_of_loopback(own: &Member) {
+pub async fn warn_of_loopback(own: &Member) {
     for (option, address) in [("bind_peer", &own.bind_peer), ("bind_api", &own.bind_api)] {
         // A name that doesn't resolve is reported when the node tries to listen.
         if has_dns_name(address)

@@ -12,7 +12,8 @@ const DEFAULT: &str = "info,openraft=error";
 /// What precedes directives that have no general level.
 const FALLBACK: &str = "warn,openraft=error";
 
-pub(in crate::cli) fn parse(directives: &str) -> Result<EnvFilter, ParseError> {
+/// Reads comma-separated directives, and adds the defaults.
+pub fn parse(directives: &str) -> Result<EnvFilter, ParseError> {
     EnvFilter::try_new(with_defaults(directives))
 }
 

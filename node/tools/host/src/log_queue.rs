@@ -10,8 +10,9 @@ use parking_lot::{Condvar, Mutex};
 /// New lines are dropped while this many bytes are queued.
 const MAX_BYTES: usize = 1 << 20;
 
+/// A bounded queue of lines in front of a stream.
 #[derive(Default)]
-pub(in crate::cli) struct LogQueue {
+pub struct LogQueue {
     state: Mutex<State>,
     changed: Condvar,
 }
@@ -24,7 +25,8 @@ struct State {
 }
 
 impl LogQueue {
-    pub(in crate::cli) fn start(out: impl Write + Send + 'static) -> io::Result<Arc<LogQueue>> {
+    /// Starts the thread that writes to `out`.
+    pub fn start(out: impl Write + Send + 'static) -> io::Result<Arc<LogQueue>> {
         let queue = Arc::new(LogQueue::default());
         let shared = Arc::clone(&queue);
         std::thread::Builder::new()
@@ -58,12 +60,12 @@ impl LogQueue {
     }
 
     /// The number of lines dropped so far.
-    pub(in crate::cli) fn dropped(&self) -> u64 {
+    pub(crate) fn dropped(&self) -> u64 {
         self.state.lock().dropped
     }
 
     /// Waits until all lines are written, or until the timeout.
-    pub(in crate::cli) fn drain(&self, within: Duration) {
+    pub fn drain(&self, within: Duration) {
         let is_busy = |state: &mut State| state.is_writing || !state.waiting.is_empty();
         self.changed
             .wait_while_for(&mut self.state.lock(), is_busy, within);

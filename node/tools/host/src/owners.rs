@@ -9,12 +9,13 @@ use server::base::seams::LocalUsers;
 const ROOT: u32 = 0;
 
 /// Root, the node's user and the data folder's owner, who can all read the node's files anyway.
-pub(super) struct Owners {
+pub struct Owners {
     users: Vec<u32>,
 }
 
 impl Owners {
-    pub(super) fn of(data: &Path) -> Owners {
+    /// The owners of the cluster in this data directory.
+    pub fn of(data: &Path) -> Owners {
         let mut users = vec![ROOT, rustix::process::geteuid().as_raw()];
         users.extend(data.metadata().ok().map(|folder| folder.uid()));
         Owners { users }

@@ -11,7 +11,7 @@ const MARGIN: u64 = 256 << 20;
 
 /// The resources of this process with its data in `directory`. `before` is what it was low on at the last
 /// measurement.
-pub(super) fn measure(directory: &Path, before: Option<Resource>) -> HostStatus {
+pub(crate) fn measure(directory: &Path, before: Option<Resource>) -> HostStatus {
     let disk = rustix::fs::statvfs(directory).ok().map(|space| Capacity {
         free: space.f_bavail.saturating_mul(space.f_frsize),
         total: space.f_blocks.saturating_mul(space.f_frsize),

@@ -11,6 +11,7 @@
 //! None of this proves that the meters told the truth. For a bill, [`proofs::bill`] has the whole argument,
 //! and its limits.
 
+mod advice;
 pub mod bill;
 pub mod clearing;
 pub mod community;

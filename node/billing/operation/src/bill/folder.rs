@@ -5,21 +5,19 @@ use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
+use calls::idempotency::random_key;
+use causes::{Failure, at};
 use community::Invoice;
 use config::identity::create_private_dir;
 
-use crate::cli::Failure;
-use crate::cli::support::client::random_key;
-use crate::cli::support::local_nodes::at;
-
 /// The prefix of a draft invoice's file name.
-pub(super) const DRAFT: &str = "draft-";
+pub(crate) const DRAFT: &str = "draft-";
 /// The suffix of a proof's file name.
-pub(super) const PROOF: &str = ".proof.json";
+pub(crate) const PROOF: &str = ".proof.json";
 
 /// A file name without its extension. The number makes it unique, and the member's id is reduced to letters
 /// and digits.
-pub(super) fn stem(invoice: &Invoice) -> String {
+pub(crate) fn stem(invoice: &Invoice) -> String {
     let name = format!("{}-{}", invoice.number, invoice.member);
     let safe = |c: char| if c.is_alphanumeric() || c == '-' { c } else { '_' };
     name.chars()
@@ -30,16 +28,17 @@ pub(super) fn stem(invoice: &Invoice) -> String {
 
 /// A hidden folder, which is removed unless it is published. Only their owner can read it and its files, because
 /// they have names, bank accounts and quarter-hours.
-pub(super) struct Staging(PathBuf);
+pub struct Staging(PathBuf);
 
 impl Staging {
-    pub(super) fn within(parent: &Path) -> Result<Staging, Failure> {
+    /// Creates the folder in `parent`.
+    pub fn within(parent: &Path) -> Result<Staging, Failure> {
         let path = parent.join(format!(".partial-{}", random_key()?));
         create_private_dir(&path).map_err(at(parent))?;
         Ok(Staging(path))
     }
 
-    pub(super) fn write(&self, name: &str, content: &str) -> Result<(), Failure> {
+    pub(crate) fn write(&self, name: &str, content: &str) -> Result<(), Failure> {
         let path = self.0.join(name);
         let file = OpenOptions::new()
             .write(true)
@@ -52,7 +51,7 @@ impl Staging {
     }
 
     /// Moves the files to `target`. Other files there stay, except the pages of an earlier draft.
-    pub(super) fn publish(self, target: &Path, may_replace: bool) -> Result<(), Failure> {
+    pub fn publish(self, target: &Path, may_replace: bool) -> Result<(), Failure> {
         if fs::rename(&self.0, target).is_ok() {
             return Ok(());
         }

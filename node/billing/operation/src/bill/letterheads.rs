@@ -7,7 +7,7 @@ use proofs::bill::invoice::Letterhead;
 use protocol::response::books::community::ListedRun;
 use study::{Operation, Party};
 
-pub(super) struct Letterheads<'a> {
+pub(crate) struct Letterheads<'a> {
     common: Letterhead,
     issuer: &'a Party,
     members: BTreeMap<&'a str, &'a Party>,
@@ -25,7 +25,7 @@ fn lines(party: &Party) -> Vec<String> {
 
 impl<'a> Letterheads<'a> {
     /// `recorded` is `None` for a draft.
-    pub(super) fn new(operation: &'a Operation, recorded: Option<&ListedRun>) -> Self {
+    pub(crate) fn new(operation: &'a Operation, recorded: Option<&ListedRun>) -> Self {
         let mut common = Letterhead::default();
         common.issuer = lines(&operation.issuer);
         common
@@ -57,7 +57,7 @@ impl<'a> Letterheads<'a> {
     }
 
     /// A member that the file no longer has appears under its id.
-    pub(super) fn of(&self, invoice: &Invoice) -> Letterhead {
+    pub(crate) fn of(&self, invoice: &Invoice) -> Letterhead {
         let mut letterhead = self.common.clone();
         if let Some(member) = self.members.get(invoice.member.as_str()) {
             letterhead.recipient = lines(member);

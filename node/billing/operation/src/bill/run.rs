@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
-use ::causes::{Accepted, complete, printed};
 use ::community::{Invoice, Month, Proof};
+use calls::poll::Poll;
+use calls::wait_notice::WaitNotice;
+use calls::{idempotency, sealing};
+use causes::{Accepted, Failure, complete, printed};
 use gridseal_client::{ApiRequest, Error};
 use protocol::Call;
 use protocol::request::community;
@@ -11,29 +14,27 @@ use protocol::response::books::community::{ListedRun, RecordedRuns};
 use protocol::response::books::run::{BillingRun, MISSING_VALUES, Polled};
 use serde::de::DeserializeOwned;
 use terminal::progress::Progress;
+use terminal::text;
 
-use crate::cli::community::shared::Session;
-use crate::cli::support::poll::Poll;
-use crate::cli::support::wait_notice::WaitNotice;
-use crate::cli::support::{client, sealing};
-use crate::cli::{Failure, text};
+use crate::session::Session;
 
 /// The pause between two requests for a run that awaits certificates or voters.
 const PAUSE: Duration = Duration::from_millis(500);
 /// The most epochs that a node seals in one request.
 const BATCH: usize = 64;
 /// The proofs in one response.
-pub(super) const PAGE: usize = 50;
+pub(crate) const PAGE: usize = 50;
 
 /// The requests about one month. They stay with the node that answered last, which has computed the run.
-pub(super) struct Requests<'a> {
+pub struct Requests<'a> {
     session: &'a Session,
     month: Month,
     node: usize,
 }
 
 impl<'a> Requests<'a> {
-    pub(super) fn new(session: &'a Session, month: Month) -> Self {
+    /// Starts with the client's first node.
+    pub fn new(session: &'a Session, month: Month) -> Self {
         Self {
             session,
             month,
@@ -42,13 +43,13 @@ impl<'a> Requests<'a> {
     }
 
     /// The month's run, if one is recorded.
-    pub(super) async fn recorded(&self) -> Result<Option<ListedRun>, Failure> {
+    pub async fn recorded(&self) -> Result<Option<ListedRun>, Failure> {
         let runs = self.all_recorded().await?;
         Ok(runs.into_iter().find(|run| run.month == self.month.to_string()))
     }
 
     /// The recorded runs of all months.
-    pub(super) async fn all_recorded(&self) -> Result<Vec<ListedRun>, Failure> {
+    pub async fn all_recorded(&self) -> Result<Vec<ListedRun>, Failure> {
         let request = ApiRequest::of(&community::Runs::new(self.session.ids.community()));
         let response = self.session.client.call(self.node, &request).await?;
         // The community has no terms in the ledger yet.
@@ -60,17 +61,17 @@ impl<'a> Requests<'a> {
     }
 
     /// The month's invoices as they are, without sealing anything.
-    pub(super) async fn invoices(&mut self) -> Result<Vec<Invoice>, Failure> {
+    pub async fn invoices(&mut self) -> Result<Vec<Invoice>, Failure> {
         Ok(self.compute(&self.run_request()).await?.invoices)
     }
 
     /// The request for a draft, or for the recorded run.
-    pub(super) fn run_request(&self) -> community::Run {
+    pub fn run_request(&self) -> community::Run {
         community::Run::new(self.session.ids.community(), self.month)
     }
 
     /// The request for a final run that accepts these causes.
-    pub(super) fn final_request(&self, accepted: &Accepted) -> community::Run {
+    pub fn final_request(&self, accepted: &Accepted) -> community::Run {
         let others = accepted.names().filter(|name| *name != MISSING_VALUES);
         let others = Vec::from_iter(others.map(str::to_owned));
         let request = self
@@ -85,11 +86,7 @@ impl<'a> Requests<'a> {
 
     /// Computes the run. Seals the epochs that need it, and waits up to `timeout` for certificates and
     /// voters.
-    pub(super) async fn run(
-        &mut self,
-        request: &community::Run,
-        timeout: Duration,
-    ) -> Result<BillingRun, Failure> {
+    pub async fn run(&mut self, request: &community::Run, timeout: Duration) -> Result<BillingRun, Failure> {
         let mut poll = None;
         let notice = WaitNotice::new();
         loop {
@@ -127,7 +124,7 @@ impl<'a> Requests<'a> {
     }
 
     async fn seal(&self, epochs: &[u64]) -> Result<(), Failure> {
-        let key = client::random_key()?;
+        let key = idempotency::random_key()?;
         let progress = Progress::new("quarter-hours sealed", epochs.len() as u64);
         for batch in epochs.chunks(BATCH) {
             let sealed = sealing::seal_epochs(&self.session.client, self.node, batch, &key).await;
@@ -140,17 +137,17 @@ impl<'a> Requests<'a> {
 
     /// Records a signed run. Retries are idempotent, so a conflict means that someone else has changed the
     /// records.
-    pub(super) async fn record(&self, record: &str) -> Result<(), Failure> {
+    pub async fn record(&self, record: &str) -> Result<(), Failure> {
         let request = community::Record::new(self.session.ids.community(), record);
         self.session
             .client
-            .write(self.node, &request, client::random_key()?)
+            .write(self.node, &request, idempotency::random_key()?)
             .await?;
         Ok(())
     }
 
     /// Up to [`PAGE`] proofs of the recorded run.
-    pub(super) async fn proofs(&mut self, offset: usize) -> Result<Vec<Proof>, Failure> {
+    pub(crate) async fn proofs(&mut self, offset: usize) -> Result<Vec<Proof>, Failure> {
         let request = community::Proofs::new(self.session.ids.community(), self.month);
         Ok(self.compute(&request.offset(offset).limit(PAGE)).await?.proofs)
     }

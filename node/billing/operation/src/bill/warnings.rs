@@ -7,7 +7,7 @@ use proofs::bill::invoice::kwh;
 use protocol::response::books::run::BillingRun;
 use study::{Operation, Party};
 
-use crate::cli::community::wording::{is_blank, some_of};
+use crate::wording::{is_blank, some_of};
 
 /// A member's daily energy may change by this factor from one month to the next without a warning.
 const USUAL_FACTOR: i64 = 3;
@@ -28,7 +28,7 @@ fn metered(Invoice { energy, details, .. }: &Invoice) -> [i64; 2] {
 }
 
 /// Names the plants whose measured feed-in is 0, as in a dark month or after a breakdown.
-pub(super) fn of_idle_plants(run: &BillingRun) -> Option<String> {
+pub fn of_idle_plants(run: &BillingRun) -> Option<String> {
     warning(
         "these meters fed in nothing",
         &run.completeness.no_feed_in,
@@ -38,7 +38,7 @@ pub(super) fn of_idle_plants(run: &BillingRun) -> Option<String> {
 
 /// Warns of invoices that lack details required for VAT, which can be added after the run, or whose amounts
 /// reveal another tenant's consumption.
-pub(super) fn of_documents(operation: &Operation, invoices: &[Invoice]) -> Vec<String> {
+pub fn of_documents(operation: &Operation, invoices: &[Invoice]) -> Vec<String> {
     let ids = operation.terms.members.iter().map(|member| &member.id);
     let parties: BTreeMap<_, _> = ids.zip(&operation.members).collect();
     let members = |has: &dyn Fn(&Entry, Option<&Party>) -> bool| -> Vec<&String> {
@@ -79,7 +79,7 @@ pub(super) fn of_documents(operation: &Operation, invoices: &[Invoice]) -> Vec<S
 }
 
 /// Names the members whose daily energy is far from that of the month before.
-pub(super) fn of_changes(invoices: &[Invoice], previous: &BTreeMap<String, Invoice>) -> Option<String> {
+pub fn of_changes(invoices: &[Invoice], previous: &BTreeMap<String, Invoice>) -> Option<String> {
     let daily = |invoice: &Invoice, way: usize| {
         metered(invoice)[way].checked_div(invoice.days.len().try_into().ok()?)
     };

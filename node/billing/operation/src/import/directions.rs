@@ -4,12 +4,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ::causes::printed;
+use causes::{Failure, printed};
 use community::{Direction, Meter, Terms};
 use import::tidy;
 use meters::{DailyProfile, Value};
-
-use crate::cli::{Failure, text};
+use terminal::text;
 
 /// Meters that the refusal names.
 const NAMED: usize = 20;
@@ -25,20 +24,22 @@ struct Seen<'a> {
 }
 
 /// Checks the direction of each value as it is read.
-pub(super) struct Directions<'a> {
+pub struct Directions<'a> {
     terms: &'a Terms,
     meters: BTreeMap<Arc<str>, Seen<'a>>,
 }
 
 impl<'a> Directions<'a> {
-    pub(super) fn new(terms: &'a Terms) -> Self {
+    /// Checks against the meters of these terms.
+    pub fn new(terms: &'a Terms) -> Self {
         Self {
             terms,
             meters: BTreeMap::new(),
         }
     }
 
-    pub(super) fn look(&mut self, value: &Value) {
+    /// Notes a value.
+    pub fn look(&mut self, value: &Value) {
         let seen = self
             .meters
             .entry(Arc::clone(&value.meter))
@@ -78,7 +79,8 @@ impl<'a> Directions<'a> {
         }
     }
 
-    pub(super) fn check(&self) -> Result<(), Failure> {
+    /// Fails if the values so far were probably read in the wrong direction.
+    pub fn check(&self) -> Result<(), Failure> {
         const SOLAR: &str = "is read as drawn, but is zero at night and peaks at noon like a solar roof";
         let findings = self.meters.iter().filter_map(|(id, seen)| {
             let solar = (!seen.is_bidirectional && seen.profile.is_solar()).then_some(SOLAR);

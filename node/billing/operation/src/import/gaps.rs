@@ -12,7 +12,7 @@ use protocol::request::community::Completeness;
 
 /// By meter: the whole days that lack values, in the months of a period. `None` if the node doesn't tell this
 /// key.
-pub(super) async fn in_ledger(
+pub(crate) async fn in_ledger(
     client: &Client,
     ids: &Ids,
     terms: &Terms,

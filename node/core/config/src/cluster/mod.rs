@@ -351,6 +351,12 @@ impl Cluster {
     }
 }
 
+impl From<ConfigError> for causes::Failure {
+    fn from(error: ConfigError) -> Self {
+        Self::Usage(error.to_string())
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -376,6 +376,12 @@ fn wrong_key(path: PathBuf, role: String, found: &SigningKey, expected: &PublicK
     }
 }
 
+impl From<IdentityError> for causes::Failure {
+    fn from(error: IdentityError) -> Self {
+        Self::Usage(error.to_string())
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;

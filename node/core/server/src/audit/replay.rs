@@ -312,6 +312,15 @@ fn mismatch(index: u64, what: impl std::fmt::Display) -> AuditError {
     AuditError::Mismatch(format!("log entry {index} {what}"))
 }
 
+impl From<AuditError> for causes::Failure {
+    fn from(error: AuditError) -> Self {
+        match error {
+            AuditError::Mismatch(what) => Self::Refused(format!("the audit failed: {what}")),
+            AuditError::Io(error) => Self::Usage(error.to_string()),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use ed25519_dalek::Signer as _;

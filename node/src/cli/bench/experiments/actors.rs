@@ -6,20 +6,19 @@
 
 use std::time::Duration;
 
+use calls::poll::Poll;
+use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::balancing::{IsSealed, SealEpoch};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::super::super::Failure;
-use super::super::cluster::metric_value;
-use super::super::cluster::{Cluster, Layout, Setup};
-use super::super::latency::Latencies;
-use super::super::payload::{self, Encoding};
-use super::super::population::{FIRST_EPOCH, Population, Slice};
-use super::super::workload;
 use super::Finding;
-use crate::cli::support::poll::Poll;
+use crate::cli::bench::cluster::{Cluster, Layout, Setup, metric_value};
+use crate::cli::bench::latency::Latencies;
+use crate::cli::bench::payload::{self, Encoding};
+use crate::cli::bench::population::{FIRST_EPOCH, Population, Slice};
+use crate::cli::bench::workload;
 
 /// Meters, each with a contract.
 const METERS: usize = 20_000;

@@ -8,6 +8,7 @@ use std::io::{self, BufWriter, Write as _};
 use std::path::Path;
 use std::process::Stdio;
 
+use causes::{Failure, at};
 use clap::Args;
 use community::Invoice;
 use serde::Deserialize;
@@ -15,12 +16,10 @@ use serde_json::json;
 use tokio::process::Command;
 use tokio::time::Instant;
 
-use super::super::cluster::{Cluster, Setup};
-use super::super::population::mixed;
 use super::Finding;
 use super::import::{EPOCHS_A_DAY, FIRST_EPOCH, archived};
-use crate::cli::Failure;
-use crate::cli::support::local_nodes::at;
+use crate::cli::bench::cluster::{Cluster, Setup};
+use crate::cli::bench::population::mixed;
 
 /// The billed month, which begins with [`FIRST_EPOCH`].
 const MONTH: &str = "2015-01";

@@ -7,17 +7,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use calls::poll::Poll;
+use causes::Failure;
 use serde_json::{Value, json};
 use terminal::thousands;
 use tokio::time::Instant;
 
-use super::super::super::Failure;
-use super::super::cluster::{Cluster, Setup};
-use super::super::load::{Load, LoadSpec};
-use super::super::population::Population;
-use super::super::throttle::{RateLimit, Throttle};
 use super::{EUROPE, Finding};
-use crate::cli::support::poll::Poll;
+use crate::cli::bench::cluster::{Cluster, Setup};
+use crate::cli::bench::load::{Load, LoadSpec};
+use crate::cli::bench::population::Population;
+use crate::cli::bench::throttle::{RateLimit, Throttle};
 
 /// The number of meters that the load books for.
 const METERS: usize = 10_000;

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::Failure;
 use gridseal_client::Client;
 use parking_lot::Mutex;
 use serde_json::json;
@@ -13,13 +14,12 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::super::super::Failure;
-use super::super::check;
-use super::super::cluster::{Cluster, Setup};
-use super::super::load::{Acknowledged, LoadResult, Schedule};
-use super::super::payload::{self, Encoder as _};
-use super::super::population::Population;
 use super::Finding;
+use crate::cli::bench::check;
+use crate::cli::bench::cluster::{Cluster, Setup};
+use crate::cli::bench::load::{Acknowledged, LoadResult, Schedule};
+use crate::cli::bench::payload::{self, Encoder as _};
+use crate::cli::bench::population::Population;
 
 /// Leaders killed.
 const ROUNDS: usize = 10;

@@ -6,17 +6,17 @@ use std::process::Stdio;
 use std::time::Duration;
 use std::{fs, io};
 
+use calls::poll::Poll;
+use causes::Failure;
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, interval};
 
-use super::super::super::Failure;
-use super::super::cluster::{Cluster, Setup, metric_value};
 use super::Finding;
 use super::import::{EPOCHS_A_DAY, FIRST_EPOCH, LABEL, drawn, import, meter, write};
-use crate::cli::support::poll::Poll;
+use crate::cli::bench::cluster::{Cluster, Setup, metric_value};
 
 const EPOCH_S: u64 = 900;
 /// The live part has this many times the meters of the backlog.

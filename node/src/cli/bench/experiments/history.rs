@@ -7,21 +7,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::Failure;
 use protocol::request::balancing::Balance;
 use serde_json::json;
 use terminal::thousands;
 use tokio::time::Instant;
 
-use super::super::super::Failure;
-use super::super::check;
-use super::super::cluster::{Cluster, Setup};
-use super::super::latency::Latencies;
-use super::super::load::{Load, LoadResult, LoadSpec};
-use super::super::population::{FIRST_EPOCH, Population};
-use super::super::sealer::Sealer;
-use super::super::throttle::{RateLimit, Throttle};
-use super::super::workload::prepare;
 use super::{EUROPE, Finding, memory};
+use crate::cli::bench::check;
+use crate::cli::bench::cluster::{Cluster, Setup};
+use crate::cli::bench::latency::Latencies;
+use crate::cli::bench::load::{Load, LoadResult, LoadSpec};
+use crate::cli::bench::population::{FIRST_EPOCH, Population};
+use crate::cli::bench::sealer::Sealer;
+use crate::cli::bench::throttle::{RateLimit, Throttle};
+use crate::cli::bench::workload::prepare;
 
 const BATCH: usize = 4_000;
 const CLIENTS: usize = 4;

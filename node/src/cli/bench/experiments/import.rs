@@ -10,6 +10,9 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use admin::members::orders;
+use calls::idempotency::random_key;
+use causes::Failure;
 use formatting::decimal;
 use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
@@ -21,17 +24,14 @@ use protocol::response::books::epoch::{EpochCounts, EpochSummary};
 use protocol::response::books::statement::Journal;
 use serde::Deserialize;
 use serde_json::json;
+use server::runtime::admin_command::AdminTask;
 use terminal::thousands;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
-use super::super::super::Failure;
-use super::super::cluster::{Cluster, Setup};
-use super::super::population::mixed;
 use super::Finding;
-use crate::cli::member;
-use crate::cli::support::client::random_key;
-use server::runtime::admin_command::AdminTask;
+use crate::cli::bench::cluster::{Cluster, Setup};
+use crate::cli::bench::population::mixed;
 
 pub(super) const EPOCHS_A_DAY: u64 = 96;
 /// 1 January 2015, 00:00 UTC, so that the longest file ends in the past.
@@ -111,7 +111,7 @@ async fn time_snapshot(cluster: &mut Cluster) -> Result<Finding, Failure> {
     let data = cluster.path("data");
     let begun = Instant::now();
     let nodes = 1..=cluster.client.len() as u64;
-    try_join_all(nodes.map(|id| member::order(&cluster.client, &data, id, AdminTask::Snapshot {}))).await?;
+    try_join_all(nodes.map(|id| orders::order(&cluster.client, &data, id, AdminTask::Snapshot {}))).await?;
     let seconds = begun.elapsed().as_secs_f64();
     let checkpoints = cluster.status(0).await?.checkpoints;
     let digest_us = checkpoints.certified.is_some().then_some(checkpoints.digest_us);

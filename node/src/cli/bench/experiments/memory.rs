@@ -6,14 +6,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::Failure;
 use serde_json::json;
 use terminal::thousands;
 
-use super::super::super::Failure;
-use super::super::cluster::{Cluster, Setup};
-use super::super::load::{Load, LoadSpec};
-use super::super::population::Population;
 use super::Finding;
+use crate::cli::bench::cluster::{Cluster, Setup};
+use crate::cli::bench::load::{Load, LoadSpec};
+use crate::cli::bench::population::Population;
 
 /// The number of meters. Each reports once per epoch.
 const METERS: usize = 100_000;

@@ -16,10 +16,10 @@ mod study;
 
 use std::time::Duration;
 
+use causes::Failure;
 use clap::Args;
 use serde_json::{Map, Value};
 
-use super::super::Failure;
 use super::cluster::Setup;
 use super::report::in_workload;
 

@@ -8,6 +8,7 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write as _};
 use std::path::Path;
 
+use causes::Failure;
 use formatting::decimal;
 use meters::EPOCH_SECONDS;
 use proofs::bill::MOST_EPOCHS;
@@ -16,10 +17,9 @@ use terminal::thousands;
 use tokio::process::Command;
 use tokio::time::Instant;
 
-use super::super::cluster::{Cluster, Layout, Setup};
 use super::Finding;
 use super::import::{EPOCHS_A_DAY, FIRST_EPOCH, archived, drawn, output_of};
-use crate::cli::Failure;
+use crate::cli::bench::cluster::{Cluster, Layout, Setup};
 
 /// The correction covers at most this many days.
 const CORRECTED_DAYS: u64 = 30;

@@ -11,17 +11,17 @@
 
 use std::time::Duration;
 
+use calls::sealing::seal_epochs;
+use causes::Failure;
 use serde_json::{Value, json};
 use terminal::thousands;
 use tokio::time::Instant;
 
-use super::super::super::Failure;
-use super::super::super::support::sealing::seal_epochs;
-use super::super::cluster::{Cluster, Layout, Setup};
-use super::super::payload::{self, Encoder, Encoding};
-use super::super::population::{FIRST_EPOCH, Population, Slice};
-use super::super::sealer::certified_everywhere;
 use super::Finding;
+use crate::cli::bench::cluster::{Cluster, Layout, Setup};
+use crate::cli::bench::payload::{self, Encoder, Encoding};
+use crate::cli::bench::population::{FIRST_EPOCH, Population, Slice};
+use crate::cli::bench::sealer::certified_everywhere;
 
 /// Assets of the epochs that are sealed.
 const SIZES: [usize; 4] = [1_000, 10_000, 100_000, 1_000_000];

@@ -1,35 +1,28 @@
 //! `gridseal community bill`: bills all members for a month, and writes their invoices.
 
-mod checks;
-mod folder;
-mod letterheads;
-mod run;
-mod warnings;
-
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::{Accepted, Report, complete};
+use ::causes::{Accepted, Failure, Report, complete};
 use clap::Args;
 use community::{Invoice, Month};
-use config::identity;
 use ledger::Role;
-use proofs::bill::invoice::{self, Letterhead, kwh};
+use operation::apply;
+use operation::bill::documents::{write_draft, write_recorded};
+use operation::bill::folder::Staging;
+use operation::bill::run::Requests;
+use operation::bill::{checks, warnings};
+use operation::session::{self, Session};
+use proofs::bill::invoice::{self, kwh};
 use proofs::table;
 use protocol::request::cluster;
 use protocol::response::books::run::{BillingRun, FILE_CAUSES, MISSING_VALUES, MeterDays, NODE_CAUSES};
 use serde_json::json;
-use terminal::outln;
-use terminal::progress::Progress;
+use terminal::{causes, outln, text};
 
-use super::apply;
-use super::shared::{self, Session, Target};
-use crate::cli::support::{client, plain_text};
-use crate::cli::{Failure, causes, text};
-use folder::Staging;
-use letterheads::Letterheads;
-use run::Requests;
+use super::target::Target;
+use crate::cli::support::{self, client};
 
 /// The most meters that a message lists.
 const LISTED: usize = 50;
@@ -43,7 +36,7 @@ const CONTRARY: &str = "contrary to their meter's `direction`";
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The community file.
-    #[arg(default_value = shared::FILE)]
+    #[arg(default_value = session::FILE)]
     file: PathBuf,
     /// The month, in the community's time zone, such as 2026-11.
     #[arg(long, value_name = "YYYY-MM")]
@@ -163,7 +156,8 @@ impl Command {
     }
 
     fn accepted(&self) -> Accepted {
-        Accepted::from_iter(plain_text::option::others(&self.accept)).with(MISSING_VALUES, self.allow_missing)
+        Accepted::from_iter(support::plain_text_option::others(&self.accept))
+            .with(MISSING_VALUES, self.allow_missing)
     }
 
     /// Checks a run, unless it is recorded or can't be final anyway.
@@ -417,66 +411,4 @@ fn list(meters: &[MeterDays]) -> Vec<String> {
         )
     });
     meters.iter().take(LISTED).map(line).chain(more).collect()
-}
-
-fn write_tables(
-    staging: &Staging,
-    invoices: &[(Invoice, Letterhead)],
-    is_draft: bool,
-) -> Result<(), Failure> {
-    staging.write(invoice::TABLE, &invoice::csv(invoices, is_draft))?;
-    staging.write(invoice::LINES, &invoice::lines_csv(invoices, is_draft))
-}
-
-fn write_draft(session: &Session, run: &BillingRun, staging: &Staging) -> Result<(), Failure> {
-    let letterheads = Letterheads::new(&session.operation, None);
-    let mut rows = Vec::new();
-    for invoice in &run.invoices {
-        let letterhead = letterheads.of(invoice);
-        let page = invoice::draft_html(invoice, session.ids.name(), &letterhead);
-        staging.write(&format!("{}{}.html", folder::DRAFT, folder::stem(invoice)), &page)?;
-        rows.push((invoice.clone(), letterhead));
-    }
-    write_tables(staging, &rows, true)
-}
-
-/// Fetches the proofs page by page, and writes only what they prove.
-async fn write_recorded(
-    session: &Session,
-    requests: &mut Requests<'_>,
-    run: &BillingRun,
-    staging: &Staging,
-) -> Result<(), Failure> {
-    let genesis = session.client.fetch(0, &cluster::Genesis::new()).await?;
-    let genesis = identity::parse_genesis(&json!(genesis).to_string())
-        .map_err(|why| Failure::Broken(format!("the node's genesis: {why}")))?;
-    let recorded = requests.recorded().await?;
-    let letterheads = Letterheads::new(&session.operation, recorded.as_ref());
-    let mut rows = Vec::new();
-    let count = run.invoices.len() as u64;
-    let progress = (run.invoices.len() > run::PAGE).then(|| Progress::new("invoices", count));
-    for invoices in run.invoices.chunks(run::PAGE) {
-        let mut proofs = requests.proofs(rows.len()).await?.into_iter();
-        for invoice in invoices {
-            let invalid = |why: &dyn std::fmt::Display| {
-                Failure::Refused(format!("the proof of invoice {}: {why}", invoice.number))
-            };
-            let proof = proofs
-                .next()
-                .filter(|proof| proof.invoice == *invoice && proof.head.count == count);
-            let proof = proof.ok_or_else(|| invalid(&"the node returned another one; try another --node"))?;
-            proof.verify(&genesis).map_err(|why| invalid(&why))?;
-            let stem = folder::stem(invoice);
-            let letterhead = letterheads.of(invoice);
-            let json = serde_json::to_string(&proof).map_err(|why| invalid(&why))?;
-            staging.write(&format!("{stem}{}", folder::PROOF), &(json + "\n"))?;
-            staging.write(&format!("{stem}.html"), &invoice::html(&proof, &letterhead))?;
-            rows.push((proof.invoice, letterhead));
-        }
-        progress
-            .iter()
-            .for_each(|progress| progress.add(invoices.len() as u64));
-    }
-    progress.iter().for_each(Progress::finish);
-    write_tables(staging, &rows, false)
 }

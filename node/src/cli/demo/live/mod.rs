@@ -10,15 +10,16 @@ mod trader;
 
 use std::time::Duration;
 
+use causes::Failure;
 use gridseal_client::Client;
+use server::fault_injection::{LiveCommand, LiveState};
 use terminal::{errln, outln};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::super::Failure;
-use plan::Plan;
-use server::fault_injection::{LiveCommand, LiveState};
+use self::plan::Plan;
+use self::trader::Trader;
+
 pub(in crate::cli) use switch::LiveSwitch;
-use trader::Trader;
 
 /// It stops after this many epochs: two weeks of the street, in 45 minutes.
 pub(in crate::cli) const LIMIT: u16 = super::street::LIVE_EPOCHS;

@@ -5,16 +5,16 @@
 
 use std::time::{Duration, SystemTime};
 
+use calls::sealing::seal_epochs;
+use causes::Failure;
 use gridseal_client::Client;
 use protocol::Call;
 use protocol::request::{balancing, cluster, contract};
 use tokio::time::timeout;
 
-use super::super::super::Failure;
-use super::super::super::support::sealing::seal_epochs;
-use super::super::street::GRID;
-use super::super::{history, own_data};
 use super::plan::{self, LABEL, MAX_CONTRACTS, NO_DEMO, Plan};
+use crate::cli::demo::street::GRID;
+use crate::cli::demo::{history, own_data};
 
 /// After this long an attempt is given up, and a node is chosen again.
 const ATTEMPT: Duration = Duration::from_secs(5);

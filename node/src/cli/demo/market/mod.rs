@@ -9,21 +9,20 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use calls::idempotency::random_key;
+use calls::sealing::seal_some;
+use causes::{Failure, at};
 use community::money::CENT;
 use config::{Cluster, SHIPPED, identity};
 use formatting::decimal;
 use futures::future::join_all;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::{asset, balancing, market};
+use server::base::seams::{Clock as _, SystemClock};
 use terminal::{errln, outln};
 use tokio::time::{sleep, timeout};
 
-use crate::cli::Failure;
-use crate::cli::support::client::random_key;
-use crate::cli::support::local_nodes::at;
-use crate::cli::support::sealing::seal_some;
-use houses::{GATE, HOUSES, Houses, MARKET, name};
-use server::base::seams::{Clock as _, SystemClock};
+use self::houses::{GATE, HOUSES, Houses, MARKET, name};
 
 /// The epoch length, unless the cluster file has one of at most [`LONGEST_EPOCH_MS`].
 const EPOCH_MS: u32 = 5_000;

@@ -1,22 +1,21 @@
 //! `gridseal keys certificates`: makes and renews the HTTPS certificates of one operator's nodes.
 
-mod plan;
 mod wording;
 
 use std::path::{Path, PathBuf};
 
-use ::causes::printed;
+use admin::certificates::Plan;
+use admin::cluster_file;
+use admin::member_files::{self, MemberFiles};
+use causes::{Failure, at, printed};
 use clap::Args;
 use config::identity;
 use ledger::NodeId;
+use server::base::seams::{Clock as _, SystemClock};
 use terminal::outln;
 
-use self::plan::Plan;
-use crate::cli::support::cluster_file;
-use crate::cli::support::local_nodes::at;
-use crate::cli::support::member_files::{self, MemberFiles};
-use crate::cli::{ClusterPaths, Failure};
-use server::base::seams::{Clock as _, SystemClock};
+use crate::cli::ClusterPaths;
+use crate::cli::support::cluster_paths;
 
 #[derive(Debug, Args)]
 pub(super) struct Certificates {
@@ -32,7 +31,7 @@ pub(super) struct Certificates {
 
 /// The cluster file that a command for these paths updates.
 fn cluster_path(place: &ClusterPaths) -> PathBuf {
-    cluster_file::path_of(place).unwrap_or_else(|| cluster_file::HERE.into())
+    cluster_paths::path_of(place).unwrap_or_else(|| cluster_file::HERE.into())
 }
 
 /// The paths that making certificates may write.

@@ -2,14 +2,12 @@
 
 use std::path::Path;
 
-use ::causes::printed;
+use admin::certificates::{Certified, Plan};
+use admin::member_files::https_api;
+use causes::{Failure, printed};
 use config::identity::host_certificate::host_of;
 use ledger::Timestamp;
 use proofs::table;
-
-use super::plan::{Certified, Plan};
-use crate::cli::Failure;
-use crate::cli::support::member_files::https_api;
 
 const RELOAD: &str = "Copy in the order of the table, so that no client meets a certificate that it doesn't know. A running node switches \
     to its new certificate by itself.";

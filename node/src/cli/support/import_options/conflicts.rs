@@ -1,16 +1,14 @@
-//! The options that say which of two values counts, and the decision to stop for a cause.
+//! The options that say which of two values counts.
 
-use ::causes::{Accepted, Cause as _, Report};
+use ::causes::{Accepted, Cause as _, Failure};
+use booking::consent::Consent;
 use clap::Args;
-use import::{Cause, Conflicts, Findings};
-
-use super::sources::Sources;
-use super::wording;
-use crate::cli::{Failure, causes};
+use import::{Cause, Conflicts};
+use terminal::causes;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
-pub(super) struct ConflictOptions {
+pub(in crate::cli) struct ConflictOptions {
     /// Let estimates replace measured values.
     #[arg(long)]
     replace_measured: bool,
@@ -24,7 +22,7 @@ pub(super) struct ConflictOptions {
     /// Replace a part of what register readings have booked, even if the files have another sum for that
     /// part.
     #[arg(long)]
-    pub(super) override_readings: bool,
+    override_readings: bool,
     /// Replace values although this cause was found; may be given several times. See
     /// docs/reference/causes.md.
     #[arg(long, value_name = "NAME", value_parser = causes::names(&[Cause::NAMES]))]
@@ -32,7 +30,14 @@ pub(super) struct ConflictOptions {
 }
 
 impl ConflictOptions {
-    pub(super) fn get(&self) -> Result<Conflicts, Failure> {
+    pub(in crate::cli) fn consent(&self) -> Consent {
+        Consent {
+            accepted: Accepted::from_iter(&self.accept),
+            override_readings: self.override_readings,
+        }
+    }
+
+    pub(in crate::cli) fn get(&self) -> Result<Conflicts, Failure> {
         if let Some(label) = self
             .keep_label
             .iter()
@@ -48,32 +53,5 @@ impl ConflictOptions {
             keep_label: self.keep_label.clone(),
             replace_label: self.replace_label.clone(),
         })
-    }
-
-    /// Returns the causes if the user has accepted all of them. Otherwise it prints the others, and fails.
-    /// `undone` says what is then left unbooked.
-    pub(super) fn decide(
-        &self,
-        findings: Findings,
-        sources: &Sources<'_>,
-        undone: &str,
-        json: bool,
-    ) -> Result<Vec<Report>, Failure> {
-        let found = findings.into_causes(sources.files.paths);
-        let is_listed = sources.files.entries.is_some();
-        let reports = Vec::from_iter(
-            found
-                .iter()
-                .map(|cause| wording::report(cause, &sources.clock, is_listed)),
-        );
-
-        let open = Accepted::from_iter(&self.accept).open(&reports);
-        if open.is_empty() {
-            return Ok(reports);
-        }
-        if json {
-            causes::print_json(&open);
-        }
-        Err(causes::stop(undone, &open))
     }
 }

@@ -2,19 +2,18 @@
 
 use std::path::PathBuf;
 
+use causes::Failure;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use meters::{CountAt, MaxKw, Options};
 use toml::{Table, Value};
 
-use super::super::{Failure, zone};
-
 #[derive(Debug, Args)]
-pub(super) struct Layout {
+pub(in crate::cli) struct Layout {
     /// The time zone of times without an offset, such as Europe/Vienna, or UTC-6 for a file without summer
     /// time.
     #[arg(long, visible_alias = "zone", value_name = "NAME", allow_hyphen_values = true, value_parser = zone)]
-    pub(super) time_zone: Option<String>,
+    pub(in crate::cli) time_zone: Option<String>,
     /// Whether a timestamp is the start or the end of its interval.
     #[arg(long, value_name = "END", value_parser = ["start", "end"])]
     stamp: Option<String>,
@@ -78,13 +77,13 @@ pub(super) struct Layout {
 
 /// A layout keeps the zone as it was written.
 fn zone(text: &str) -> Result<String, &'static str> {
-    zone::parse(text).map(|_| text.to_owned())
+    calls::zone::parse(text).map(|_| text.to_owned())
 }
 
 impl Layout {
     /// The flags over a layout from a community's file. `--layout` replaces all of that but its meter, zone
     /// and strictness.
-    pub(super) fn over(&self, base: &meters::Layout) -> Result<meters::Layout, Failure> {
+    pub(in crate::cli) fn over(&self, base: &meters::Layout) -> Result<meters::Layout, Failure> {
         let mut given = self.options()?;
         let mut base = base.clone();
         if self.layout.is_none() {
@@ -111,7 +110,7 @@ impl Layout {
     }
 
     /// The flags, completed by the layout file.
-    pub(super) fn options(&self) -> Result<meters::Layout, Failure> {
+    pub(in crate::cli) fn options(&self) -> Result<meters::Layout, Failure> {
         let texts = [
             ("time_zone", &self.time_zone),
             ("stamp", &self.stamp),

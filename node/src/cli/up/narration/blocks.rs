@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use calls::certificate;
 use protocol::response::books::audit::Block;
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
@@ -9,7 +10,6 @@ use terminal::thousands;
 use tokio::time::Instant;
 
 use crate::cli::fault_wording::subject;
-use crate::cli::support::certificate;
 
 /// The versions of one block, by the nodes that have it.
 pub(super) type Copies = BTreeMap<u64, Block>;

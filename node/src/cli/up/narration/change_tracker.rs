@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use calls::leader;
 use protocol::response::node::status::Status;
 use tokio::time::Instant;
 
 use super::blocks::{Batch, Copies};
 use crate::cli::fault_wording::{Faults, subject};
-use crate::cli::support::leader;
 use crate::cli::up::log_path;
 
 /// How long a node may take to respond, or to confirm and sign a block, before that is reported.

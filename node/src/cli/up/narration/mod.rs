@@ -17,14 +17,14 @@ use gridseal_client::{Client, Error};
 use protocol::request::cluster;
 use protocol::response::books::audit::Block;
 use protocol::response::node::status::Status;
+use server::base::seams::{Clock as _, SystemClock};
+use terminal::text;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 
 use self::blocks::{Batch, Copies};
 use self::change_tracker::ChangeTracker;
 use crate::cli::fault_controller::{FaultController, Imminent};
-use crate::cli::text;
-use server::base::seams::{Clock as _, SystemClock};
 
 const POLL: Duration = Duration::from_millis(500);
 /// How long a node may take to list blocks.

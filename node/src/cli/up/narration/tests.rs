@@ -1,15 +1,15 @@
 use std::path::Path;
 use std::time::Duration;
 
+use calls::leader::example_status;
 use protocol::response::node::status::Status;
 use serde_json::json;
+use server::fault_injection::FaultKind;
 use tokio::time::Instant;
 
 use super::blocks::Copies;
 use super::change_tracker::ChangeTracker;
 use crate::cli::fault_wording::Faults;
-use crate::cli::support::leader::example_status;
-use server::fault_injection::FaultKind;
 
 /// Three nodes whose statuses a test sets, and a tracker that watches them.
 struct Scene {

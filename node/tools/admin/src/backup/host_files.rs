@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
+use causes::Failure;
 use config::Tls;
 use config::identity::{self, host_certificate};
 use terminal::errln;
 
-use crate::Failure;
 use crate::{local_nodes, member_files};
 
 /// The backup's directory for certificates that can't keep their path relative to the cluster file.

@@ -4,6 +4,9 @@
 use std::path::Path;
 use std::time::Duration;
 
+use calls::leader;
+use calls::poll::Poll;
+use causes::Failure;
 use config::identity;
 use ed25519_dalek::SigningKey;
 use gridseal_client::Client;
@@ -11,29 +14,30 @@ use ledger::crypto::jws::base64url;
 use ledger::{Digest, NodeId};
 use protocol::response::node::status::Status;
 use raft::Attachment;
-
-use crate::cli::support::poll::Poll;
-use crate::cli::support::{admin, leader};
-use crate::cli::{Failure, text};
 use server::runtime::admin_command::AdminTask;
+use terminal::text;
+
+use crate::signing;
 
 /// How long the node may take to fetch one file, which allows for a home's line.
 const TIMEOUT: Duration = Duration::from_secs(600);
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// The node whose disk is copied.
-pub(super) struct Repairer<'a> {
-    pub(super) node: NodeId,
-    pub(super) data: &'a Path,
+pub struct Repairer<'a> {
+    /// Its id.
+    pub node: NodeId,
+    /// The data directory that has its key.
+    pub data: &'a Path,
     /// `None` if the cluster file lacks the node.
-    pub(super) api: Option<&'a str>,
+    pub api: Option<&'a str>,
     /// `None` if it doesn't run.
-    pub(super) status: Option<&'a Status>,
+    pub status: Option<&'a Status>,
 }
 
 impl Repairer<'_> {
     /// Returns once the node has intact copies of these files.
-    pub(super) async fn repair(&self, disk: &Path, damaged: &[Attachment]) -> Result<(), Failure> {
+    pub(crate) async fn repair(&self, disk: &Path, damaged: &[Attachment]) -> Result<(), Failure> {
         let node = self.node;
         let mut failures = Vec::new();
         // The node is asked for all files, so that it repairs what it can, and `status` counts the others.
@@ -75,7 +79,7 @@ impl Repairer<'_> {
         let poll = Poll::new(PAUSE, TIMEOUT);
         loop {
             let view = leader::best_view(&client).await?;
-            let order = admin::order(&key, status.cluster.0, &view, task)?;
+            let order = signing::order(&key, status.cluster.0, &view, task)?;
             let response = client.request(0, &order).await?.map_err(Failure::Unavailable)?;
             if response.is_ok() {
                 return Ok(());

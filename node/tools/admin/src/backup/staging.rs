@@ -8,11 +8,10 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
+use causes::{Failure, at};
 use config::identity;
 
-use crate::Failure;
 use crate::disk_source::{STAGING, UNFINISHED_MANIFEST};
-use crate::local_nodes::at;
 
 /// A staging directory on the target's file system. Dropping it deletes what was not published.
 pub struct Staging<'a> {

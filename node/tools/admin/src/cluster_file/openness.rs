@@ -1,19 +1,14 @@
 //! Refuses a cluster file that would open the ledger to strangers.
 
-use ::causes::{Remedy, Report, printed};
+use ::causes::{Failure, Remedy, Report, printed};
 use config::{Cluster, Exposure, split_scheme};
+use gridseal_client::address::is_loopback;
 use ledger::Genesis;
-
-use crate::cli::support::local_nodes::is_loopback;
-use crate::cli::{Failure, causes};
+use terminal::causes;
 
 /// Stops at the causes that the cluster file doesn't accept: those of `plain-text` that the caller has found,
 /// and `open-development`. `consequence` says what the command has left undone.
-pub(in crate::cli) fn check(
-    cluster: &Cluster,
-    plain_text: Vec<Report>,
-    consequence: &str,
-) -> Result<(), Failure> {
+pub fn check(cluster: &Cluster, plain_text: Vec<Report>, consequence: &str) -> Result<(), Failure> {
     let mut open = Vec::from_iter(open_development(cluster));
     open.extend(plain_text);
     if open.is_empty() {
@@ -53,7 +48,7 @@ fn open_development(cluster: &Cluster) -> Option<Report> {
 }
 
 /// Refuses public reads in a jointly founded cluster.
-pub(in crate::cli) fn check_reads(cluster: &Cluster, genesis: &Genesis) -> Result<(), Failure> {
+pub fn check_reads(cluster: &Cluster, genesis: &Genesis) -> Result<(), Failure> {
     if genesis.is_joint() && cluster.accept.contains(Exposure::PUBLIC_READS) {
         return Err(Failure::Usage(format!(
             "{}: a jointly founded cluster can't accept \"{}\", because one party would publish everybody's data. Delete it from \

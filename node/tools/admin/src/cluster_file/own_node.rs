@@ -11,7 +11,7 @@ use gridseal_client::set_listening_addresses;
 
 /// Makes this process's clients also try the listening addresses of this host's node. Its key is in the first
 /// of these data directories that has any node's.
-pub(super) fn reach_directly(cluster: &Cluster, tls: &Tls, data_dirs: &[&Path]) {
+pub(crate) fn reach_directly(cluster: &Cluster, tls: &Tls, data_dirs: &[&Path]) {
     if let Some(node) = own_node(cluster, tls, data_dirs) {
         set_listening_addresses(split_scheme(&node.api).1, listening_addresses(node));
     }

@@ -9,10 +9,9 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use calls::poll::Poll;
 use rustix::fs::OFlags;
 use serde::{Deserialize, Serialize};
-
-use super::poll::Poll;
 
 const FILE: &str = ".gridseal-up";
 /// How long to try for the lock, which a reader of a stale file holds for a moment.
@@ -20,22 +19,23 @@ const TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The paths with which `up` runs.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::cli) struct RunningUp {
+pub struct RunningUp {
     /// The cluster file; `None` for the built-in one.
-    pub(in crate::cli) cluster: Option<PathBuf>,
-    pub(in crate::cli) data: PathBuf,
+    pub cluster: Option<PathBuf>,
+    /// The data directory.
+    pub data: PathBuf,
 }
 
 /// Keeps the file and its lock until it is dropped.
 #[derive(Debug)]
-pub(in crate::cli) struct Announcement {
+pub struct Announcement {
     path: PathBuf,
     file: File,
 }
 
 impl RunningUp {
     /// The `up` that runs in this directory.
-    pub(in crate::cli) fn find(directory: &Path) -> Option<RunningUp> {
+    pub fn find(directory: &Path) -> Option<RunningUp> {
         let file = File::open(directory.join(FILE)).ok()?;
         match file.try_lock_shared() {
             Err(TryLockError::WouldBlock) => serde_json::from_reader(std::io::BufReader::new(file)).ok(),
@@ -45,7 +45,7 @@ impl RunningUp {
 
     /// Lets [`RunningUp::find`] find it. Returns `None` if the directory is read-only, or another `up` was
     /// there first.
-    pub(in crate::cli) async fn announce(&self, directory: &Path) -> Option<Announcement> {
+    pub async fn announce(&self, directory: &Path) -> Option<Announcement> {
         let path = directory.join(FILE);
         // In a shared directory, somebody else's link could otherwise make this overwrite any file.
         let no_link = OFlags::NOFOLLOW.bits().cast_signed();

@@ -3,13 +3,12 @@
 //! The record travels with that file to customers and into backups. It is a comment, because earlier releases
 //! refuse unknown options.
 
+use causes::{Failure, at};
 use config::identity::card::{Card, SignedCard};
 use config::identity::{key_x, parse_key_x};
 use ledger::{Genesis, NodeId, PublicKey};
 
 use super::{MemberFiles, whole_lines};
-use crate::Failure;
-use crate::local_nodes::at;
 
 #[derive(Debug, PartialEq)]
 struct Record {

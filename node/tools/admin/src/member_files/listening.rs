@@ -10,13 +10,13 @@
 use std::net::IpAddr;
 use std::ops::Range;
 
+use causes::Failure;
 use config::identity::card::{Card, SignedCard};
 use config::identity::host_certificate::host_of;
 use gridseal_client::address::{is_dial_out, on_loopback};
 use ledger::NodeId;
 
 use super::{MemberFiles, whole_lines};
-use crate::Failure;
 
 /// Whether an address has a DNS name that is meant for other hosts.
 pub fn has_dns_name(address: &str) -> bool {

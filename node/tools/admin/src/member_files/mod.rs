@@ -11,6 +11,7 @@ use std::io::{self, Write as _};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use causes::{Failure, at};
 use config::identity::card::SignedCard;
 use config::identity::host_certificate::HostCertificate;
 use config::{Cluster, Tls};
@@ -19,11 +20,10 @@ use ledger::NodeId;
 use serde::Deserialize;
 use toml::{Spanned, Value};
 
+use crate::drafts;
+
 pub use self::listening::{all_addresses, has_dns_name};
 pub use self::operator::{https_api, is_for};
-use crate::Failure;
-use crate::drafts;
-use crate::local_nodes::at;
 
 /// The name of the bundle, unless the cluster file names another as `tls.ca`.
 const BUNDLE: &str = "certificates.pem";

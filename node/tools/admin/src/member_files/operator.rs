@@ -1,5 +1,6 @@
 //! The changes of `gridseal keys certificates` to the files of a cluster that one operator founded.
 
+use causes::{Failure, at};
 use config::identity::host_certificate::HostCertificate;
 use config::{Member, Tls};
 use gridseal_client::address::split_scheme;
@@ -7,8 +8,6 @@ use ledger::{NodeId, Timestamp};
 use toml::Value;
 
 use super::{EARLIER, MemberFiles, certificate_blocks, host_certificate, is_node_label, whole_lines};
-use crate::Failure;
-use crate::local_nodes::at;
 
 /// The `https://` form of a node's API address.
 pub fn https_api(node: &Member) -> String {

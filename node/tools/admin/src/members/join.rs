@@ -1,4 +1,4 @@
-//! `gridseal node --join`: prepares the files of a node that the admins of a jointly founded cluster have
+//! Prepares the files of a node that the admins of a jointly founded cluster have
 //! added.
 //!
 //! The fingerprint vouches for the genesis, and the genesis for the founders' keys. A card that is signed
@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::printed;
-use clap::Args;
+use calls::leader;
+use causes::{Failure, at, printed};
 use config::identity::card::{SignedCard, cluster_file_head};
 use config::identity::{self, key_x};
 use futures::future::join_all;
@@ -22,27 +22,11 @@ use protocol::response::node::status::{Status, TimingSettings};
 use serde_json::json;
 use terminal::errln;
 
-use crate::cli::support::local_nodes::at;
-use crate::cli::support::member_files::{self, MemberFiles};
-use crate::cli::support::{cards, client, cluster_file, fixed_settings, leader};
-use crate::cli::{ClusterPaths, Failure};
+use crate::member_files::{self, MemberFiles};
+use crate::{cards, cluster_file, fixed_settings, local_nodes, reachability};
 
 /// How long a call is retried.
 const TIMEOUT: Duration = Duration::from_secs(10);
-
-// This struct has no doc comment, because clap would put it at the top of the command's help.
-#[derive(Debug, Args)]
-pub(super) struct Join {
-    /// Join a jointly founded cluster whose admins have run `gridseal member add` with your card. These are
-    /// the other members' cards.
-    #[arg(long = "join", value_name = "CARD", num_args = 1.., requires = "fingerprint", conflicts_with = "named_id")]
-    cards: Vec<PathBuf>,
-    /// The cluster's fingerprint, as a member told you by phone or in person. `gridseal keys show` prints it.
-    #[arg(long, num_args = 1.., requires = "cards")]
-    fingerprint: Vec<String>,
-    #[arg(from_global)]
-    ca: Option<PathBuf>,
-}
 
 /// The name under which the cards' certificates are trusted while joining.
 const TRUST_SOURCE: &str = "--join";
@@ -50,27 +34,25 @@ const TRUST_SOURCE: &str = "--join";
 /// A card and its file.
 type CardFile = (PathBuf, SignedCard);
 
-fn cluster_path(place: &ClusterPaths) -> &Path {
-    place.cluster.as_deref().unwrap_or(Path::new(cluster_file::HERE))
+/// What a party has when it joins.
+pub struct Joining<'a> {
+    /// The files of the other members' cards, and perhaps of its own.
+    pub cards: &'a [PathBuf],
+    /// The cluster's fingerprint, in any number of groups.
+    pub fingerprint: &'a [String],
+    /// A file of further certificates to trust.
+    pub ca: Option<&'a Path>,
+    /// Its data directory.
+    pub data: &'a Path,
+    /// The cluster file to write or update.
+    pub cluster_file: &'a Path,
 }
 
-impl Join {
-    /// The files that joining writes; none without `--join`.
-    pub(super) fn written_paths(&self, place: &ClusterPaths) -> Vec<PathBuf> {
-        if self.cards.is_empty() {
-            Vec::new()
-        } else {
-            [vec![place.data.clone()], member_files::paths(cluster_path(place))].concat()
-        }
-    }
-
-    /// Does nothing without `--join`, or if the node has joined before. Nothing is written until all checks
+impl Joining<'_> {
+    /// Does nothing if the node has joined before. Nothing is written until all checks
     /// have passed.
-    pub(super) async fn run(&self, place: &ClusterPaths) -> Result<(), Failure> {
-        let data = &place.data;
-        if self.cards.is_empty() {
-            return Ok(());
-        }
+    pub async fn run(&self) -> Result<(), Failure> {
+        let data = self.data;
         let fingerprint = self.fingerprint()?;
         if identity::genesis_path(data).exists() {
             if identity::load_genesis(data)?.cluster().0 != fingerprint {
@@ -79,16 +61,16 @@ impl Join {
                 ));
             }
             // A party may also have built the genesis as a customer, before it got a node.
-            if !cards::local_ids(data).is_empty() {
+            if !local_nodes::ids(data).is_empty() {
                 return Ok(());
             }
         }
         let key_path = cards::node_key(data)
             .ok_or_else(|| at(data)(format!("has no node's key; first run `{}`", printed("keys card"))))?;
         let (own, others) = self.read_cards(data, identity::public(&identity::read_key(&key_path)?))?;
-        if cluster_path(place).exists() {
+        if self.cluster_file.exists() {
             // Cards without a certificate rely on the CA that this file names.
-            cluster_file::find(Some(cluster_path(place)))?;
+            cluster_file::find(Some(self.cluster_file))?;
         }
         let reachable = reachable(&others)?;
         let genesis = fetch_genesis(&reachable, fingerprint).await?;
@@ -113,8 +95,8 @@ impl Join {
             .iter()
             .find(|(_, card)| ***card == own.1)
             .map_or(0, |(id, _)| *id);
-        let mut files = files(cluster_path(place), &genesis, status, &members)?;
-        if let Some(ca) = &self.ca {
+        let mut files = files(self.cluster_file, &genesis, status, &members)?;
+        if let Some(ca) = self.ca {
             files.trust(&String::from_utf8_lossy(&std::fs::read(ca).map_err(at(ca))?))?;
         }
         let listening = files.bind_own_node(id, &own.1)?;
@@ -202,7 +184,7 @@ async fn connect(cards: &[&SignedCard]) -> Result<Client, Failure> {
         .filter_map(|signed| Some(signed.certificate.as_ref()?.der().clone()));
     gridseal_client::trust(Path::new(TRUST_SOURCE), certificates.collect()).map_err(Failure::Usage)?;
     let nodes = Vec::from_iter(cards.iter().map(|signed| signed.card.api.clone()));
-    client::check_listening(&nodes).await?;
+    reachability::check_listening(&nodes).await?;
     Ok(Client::new(nodes, TIMEOUT))
 }
 

@@ -1,20 +1,18 @@
 //! The cause `plain-text`: what would leave this host without TLS, and the option that accepts it.
 
-pub(in crate::cli) mod option;
-pub(in crate::cli) mod wording;
+pub mod wording;
 
 use std::path::Path;
 
-use ::causes::Report;
+use ::causes::{Failure, Report};
 use config::identity::host_certificate::generated_files;
 use config::{Cluster, Member, PeerTlsMode, Tls};
 use gridseal_client::address::is_loopback;
 use gridseal_client::may_send_token;
-
-use crate::cli::{Failure, causes};
+use terminal::causes;
 
 /// Stops a command with a key or a token unless it can call at least one of these nodes.
-pub(in crate::cli) fn check_token(nodes: &[String]) -> Result<(), Failure> {
+pub fn check_token(nodes: &[String]) -> Result<(), Failure> {
     if nodes.is_empty() || nodes.iter().any(|node| may_send_token(node)) {
         return Ok(());
     }
@@ -24,7 +22,7 @@ pub(in crate::cli) fn check_token(nodes: &[String]) -> Result<(), Failure> {
 }
 
 /// The open cause if the nodes connect in this mode.
-pub(in crate::cli) fn of_peers(cluster: &Cluster, mode: PeerTlsMode) -> Option<Report> {
+pub fn of_peers(cluster: &Cluster, mode: PeerTlsMode) -> Option<Report> {
     if mode != PeerTlsMode::Off || cluster.accepts_plain_text() {
         return None;
     }
@@ -32,21 +30,17 @@ pub(in crate::cli) fn of_peers(cluster: &Cluster, mode: PeerTlsMode) -> Option<R
 }
 
 /// Whether the node's cluster file forbids it to serve plain HTTP.
-pub(in crate::cli) fn needs_https(cluster: &Cluster, node: &Member) -> bool {
+pub(crate) fn needs_https(cluster: &Cluster, node: &Member) -> bool {
     !is_loopback(&node.bind_api) && !cluster.accepts_plain_text()
 }
 
 /// The open cause if this node has no certificate.
-pub(in crate::cli) fn of_api(cluster: &Cluster, node: &Member, data: &Path) -> Option<Report> {
+pub fn of_api(cluster: &Cluster, node: &Member, data: &Path) -> Option<Report> {
     needs_https(cluster, node).then(|| wording::api(cluster, node, data))
 }
 
 /// The open causes of a cluster whose nodes all run from `data`. `file` is `None` for the built-in one.
-pub(in crate::cli) fn of_all_nodes(
-    cluster: &Cluster,
-    file: Option<&Path>,
-    data: &Path,
-) -> Result<Vec<Report>, Failure> {
+pub fn of_all_nodes(cluster: &Cluster, file: Option<&Path>, data: &Path) -> Result<Vec<Report>, Failure> {
     let tls = file.map_or(Ok(Tls::default()), Tls::read)?;
     let mut open = Vec::from_iter(tls.peers.and_then(|mode| of_peers(cluster, mode)));
 

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use ::causes::{Command, Remedy, Report};
+use causes::{Command, Remedy, Report};
 use config::identity::host_certificate::https_files;
 use config::identity::{load_genesis, node_dir};
 use config::{Cluster, Exposure, Member, split_scheme};
 use gridseal_client::address::on_loopback;
 
-use crate::cli::support::cluster_file;
+use crate::cluster_file;
 
 fn report(address: &str, message: String) -> Report {
     let address = address.to_owned();
@@ -20,7 +20,7 @@ fn make_certificates() -> Command {
 }
 
 /// A client would send its token to a node without HTTPS.
-pub(super) fn token(address: &str) -> Report {
+pub(crate) fn token(address: &str) -> Report {
     report(address, format!("your token would reach {address} unencrypted, and whoever sees it can read your data"))
         .remedy(Remedy::new(
             "Use the node's https:// address, with the cluster's current cluster.toml and certificates.pem. If the node has \
@@ -33,7 +33,7 @@ pub(super) fn token(address: &str) -> Report {
 }
 
 /// The forwarder would send its password to a broker without TLS.
-pub(in crate::cli) fn password(broker: &str) -> Report {
+pub fn password(broker: &str) -> Report {
     report(broker, format!("the password would reach the broker {broker} unencrypted"))
         .remedy(Remedy::new(
             "Switch on TLS at the broker, and begin the `url` with mqtts://. Name its certificate as `ca`, unless the system \
@@ -45,7 +45,7 @@ pub(in crate::cli) fn password(broker: &str) -> Report {
 }
 
 /// The nodes would replicate the ledger without TLS.
-pub(super) fn peers(address: &str) -> Report {
+pub(crate) fn peers(address: &str) -> Report {
     report(address, format!("TLS between the nodes is off, so the whole ledger would reach {address} unencrypted"))
         .remedy(Remedy::new(
             "Unless other nodes are running without TLS, delete `peers = \"off\"` from the cluster file, and omit --peer-tls",
@@ -57,7 +57,7 @@ pub(super) fn peers(address: &str) -> Report {
 }
 
 /// A node would serve plain HTTP to other hosts.
-pub(super) fn api(cluster: &Cluster, node: &Member, data: &Path) -> Report {
+pub(crate) fn api(cluster: &Cluster, node: &Member, data: &Path) -> Report {
     let message = format!(
         "node {} has no certificate, so it would serve data and receive tokens unencrypted at {}",
         node.id, node.bind_api

@@ -6,22 +6,21 @@
 
 use std::path::{Path, PathBuf};
 
+use causes::{Failure, at};
 use config::{Cluster, Tls, identity};
+use formatting::shell_word as quoted;
 use ledger::log::voters::Members;
 use ledger::{Genesis, NodeId};
 
-use crate::cli::printed_commands::quoted;
-use crate::cli::support::local_nodes::at;
-use crate::cli::support::{cluster_file, disk_source, fixed_settings};
-use crate::cli::{ClusterPaths, Failure};
+use crate::{disk_source, fixed_settings};
 
 const NO_FILE: &str = "The backup has no cluster file, so the built-in one is used. If the nodes had other addresses than those \
     below, name their file with --cluster.";
 
 /// Fails if the cluster file was copied out of a backup without the certificates that it names.
-pub(super) fn has_certificates(place: &ClusterPaths, from: &Path) -> Result<(), Failure> {
+pub fn has_certificates(file: PathBuf, from: &Path) -> Result<(), Failure> {
     let bundle_of = |file: PathBuf| Tls::read(&file).ok()?.ca;
-    let file = cluster_file::path_of(place).unwrap_or_else(|| cluster_file::HERE.into());
+
     if let Some(needed) = bundle_of(file)
         && let Some(saved) = saved_file(from).and_then(bundle_of)
         && !needed.exists()
@@ -37,11 +36,7 @@ pub(super) fn has_certificates(place: &ClusterPaths, from: &Path) -> Result<(), 
 }
 
 /// The checks that need no ledger. Returns a warning for the plan.
-pub(super) fn against_files(
-    cluster: &Cluster,
-    from: &Path,
-    genesis: &Genesis,
-) -> Result<Option<String>, Failure> {
+pub fn against_files(cluster: &Cluster, from: &Path, genesis: &Genesis) -> Result<Option<String>, Failure> {
     let saved = saved_file(from).map(|path| Cluster::read(&path));
     if !cluster.is_shipped() {
         let other = saved
@@ -64,7 +59,7 @@ pub(super) fn against_files(
 }
 
 /// The checks against the source's members. `has_chosen_voters` means that `--nodes` was given.
-pub(super) fn against_members(
+pub fn against_members(
     cluster: &Cluster,
     from: &Path,
     members: &Members,

@@ -5,17 +5,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use causes::{Failure, at};
 use ledger::crypto::digest::digest;
 use ledger::log::generation::{Lineage, Recovery};
 use ledger::{Digest, Envelope, Genesis};
 use protocol::response::node::status::Status;
 use serde::{Deserialize, Serialize};
-
-use super::rights::Rights;
-use crate::local_nodes::at;
-use crate::{Failure, disk_source};
 use server::cluster::history::History;
 use server::cluster::recovery::{Source, changes_members};
+
+use super::rights::Rights;
+use crate::disk_source;
 
 /// A recovery's source, including the unconfirmed requests that the new generation applies.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

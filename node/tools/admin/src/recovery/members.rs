@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use causes::{Command, printed};
+use causes::{Command, Failure, printed};
 use config::{Cluster, identity};
 use ledger::log::generation::Member;
 use ledger::{Ledger, NodeId, PublicKey};
 
 use super::Options;
-use crate::Failure;
 use crate::dial_out::Unelectable;
 use crate::local_nodes::is_loopback;
 

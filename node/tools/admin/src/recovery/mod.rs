@@ -1,5 +1,6 @@
 //! The steps of a recovery, which starts a new generation of the cluster.
 
+pub mod cluster_check;
 pub mod kept;
 pub mod losses;
 pub mod members;

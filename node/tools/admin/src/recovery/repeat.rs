@@ -4,18 +4,17 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use causes::printed;
+use causes::{Failure, at, printed};
 use config::identity;
 use ledger::log::generation::{Lineage, Recovery};
 use ledger::{Genesis, NodeId, PublicKey};
 use raft::FileDisk;
+use server::cluster::recovery::{Source, group_id, has_run};
 
 use super::Options;
 use super::request::Request;
 use super::swap::Swap;
-use crate::local_nodes::{self, at};
-use crate::{Failure, disk_source};
-use server::cluster::recovery::{Source, group_id, has_run};
+use crate::{disk_source, local_nodes};
 
 /// A recovery that `generation.json` records, and whose draft remains.
 pub struct Interrupted {

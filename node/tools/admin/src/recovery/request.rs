@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use causes::{Accepted, printed};
+use causes::{Accepted, Failure, at, printed};
 use config::identity::{self, key_x};
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::log::generation::{Cosignatures, Lineage, Recovery};
@@ -13,8 +13,6 @@ use serde::{Deserialize, Serialize};
 
 use super::kept::Kept;
 use super::plan::REVOCATIONS;
-use crate::Failure;
-use crate::local_nodes::at;
 
 const FORMAT: &str = "gridseal-recovery-v1";
 

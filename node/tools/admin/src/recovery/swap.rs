@@ -15,15 +15,15 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use causes::{Failure, at};
 use config::identity;
 use ledger::NodeId;
 use ledger::log::generation::Recovery;
 use raft::offline::Image;
 use raft::{Disk as _, DiskLock, FileDisk};
 
-use crate::Failure;
 use crate::disk_source::OLD_DATA;
-use crate::local_nodes::{self, at};
+use crate::local_nodes;
 
 const DRAFT: &str = "partial-";
 const LOCK: &str = "lock";

@@ -5,20 +5,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use ::causes::{Command, Message, message};
+use causes::{Command, Failure, Message, message};
 use gridseal_client::{ApiRequest, Client};
 use ledger::{ClusterId, NodeId};
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
+use server::fault_injection::FaultKind;
+use server::fault_injection::wire::FaultReport;
 use tokio::time::timeout;
 
 use super::problems::Problem;
 use super::quarantine::Blocker;
 use super::stalemate::Stalemate;
-use crate::Failure;
 use crate::local_nodes::is_loopback;
-use server::fault_injection::FaultKind;
-use server::fault_injection::wire::FaultReport;
 
 /// How long a node may take to list the injected faults.
 const TIMEOUT: Duration = Duration::from_secs(2);

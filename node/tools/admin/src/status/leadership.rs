@@ -1,17 +1,11 @@
 //! Checks that every node follows the leader that a majority has confirmed.
 
+use calls::leader::is_serving;
+use causes::Failure;
 use protocol::response::node::status::Status;
 
 use super::problems::Problem;
 use super::unknown_keys;
-use crate::Failure;
-
-/// Whether a node names a leader and has caught up since its start. Each alarm is also listed in `missing`,
-/// but is ignored here, because admins must be able to repair a cluster that has one.
-pub fn is_serving(status: &Status) -> bool {
-    let missing = status.missing.len();
-    status.leader.is_some() && !status.removed && !status.disk_hung && missing <= status.alarms.len()
-}
 
 /// The nodes that don't follow the `confirmed` leader, or are still catching up. A node that was removed, has
 /// a hung disk, is kept apart by a key, or knows that it lacks a majority is reported elsewhere.

@@ -1,11 +1,11 @@
 //! What the nodes report about the network between them: broken links, round trips and elections.
 
+use causes::Failure;
 use protocol::response::node::status::Status;
 
 use super::causes::Causes;
 use super::problems::Problem;
 use super::unknown_keys;
-use crate::Failure;
 
 /// The number of recent elections from which longer timeouts are suggested. Fewer may be due to restarts or
 /// transfers.

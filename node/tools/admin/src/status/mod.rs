@@ -2,11 +2,14 @@
 
 pub mod causes;
 pub mod clocks;
+pub mod findings;
 pub mod leadership;
 pub mod links;
 pub mod problems;
 pub mod quarantine;
+pub mod report;
 pub mod stalemate;
+pub mod targets;
 pub mod tls_rollout;
 mod too_old;
 pub mod unknown_keys;

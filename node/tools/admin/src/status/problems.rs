@@ -1,10 +1,9 @@
 //! Finds problems by comparing the nodes' `cluster.status` responses, and suggests remedies.
 
-use ::causes::{Command, Message, message};
+use causes::{Command, Failure, Message, message};
 use protocol::response::node::status::{PresentedKey, RulesStatus, SealSettings, Status};
 
 use super::{too_old, unknown_keys};
-use crate::Failure;
 
 /// A clock further than this from the majority's is wrong.
 const SKEW_MS: i64 = 10_000;

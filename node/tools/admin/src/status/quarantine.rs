@@ -3,12 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use ::causes::{Command, message};
+use causes::{Command, Failure, message};
 use ledger::NodeId;
 use protocol::response::node::status::Status;
 
 use super::problems::Problem;
-use crate::Failure;
 
 /// A voter whose wait keeps the cluster from electing a leader.
 #[derive(Debug, PartialEq, Eq)]

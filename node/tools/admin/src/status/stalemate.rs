@@ -5,13 +5,12 @@
 
 use std::collections::BTreeSet;
 
-use ::causes::{Command, message};
+use causes::{Command, Failure, message};
 use ledger::NodeId;
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::{LastEntry, Status};
 
 use super::problems::Problem;
-use crate::Failure;
 
 /// Every running node that could be elected has an older log than some node that only dials out.
 #[derive(Debug, PartialEq, Eq)]

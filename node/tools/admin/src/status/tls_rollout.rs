@@ -1,9 +1,9 @@
 //! Ends the change to TLS between nodes. Under `preferred`, anybody on the path can force plain text.
 
+use causes::Failure;
 use protocol::response::node::status::Status;
 
 use super::problems::Problem;
-use crate::Failure;
 
 /// A problem for each node that still allows plain text, although none of its peers needs it.
 pub fn problems(statuses: &[&Status]) -> Vec<Problem> {

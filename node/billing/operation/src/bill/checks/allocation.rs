@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use community::{Invoice, Month, Span, Terms};
 use meters::Value;
+use protocol::input::ids::normalized as normalized_id;
 
 use super::Cause;
-use server::api::normalized_id;
 
 /// What the grid operator has allocated to a member on one day.
 #[derive(Default)]
@@ -16,7 +16,7 @@ struct StatedDay {
 }
 
 /// The grid operator's allocation in one month.
-pub(super) struct Allocation {
+pub(crate) struct Allocation {
     /// Those of the month.
     terms: Terms,
     epochs: Span,
@@ -25,7 +25,7 @@ pub(super) struct Allocation {
 }
 
 impl Allocation {
-    pub(super) fn new(terms: &Terms, month: Month) -> Self {
+    pub(crate) fn new(terms: &Terms, month: Month) -> Self {
         let epochs = terms.epochs(month);
         let terms = terms.in_month(month);
         let meters = terms.members.iter().flat_map(|member| &member.meters);
@@ -37,7 +37,7 @@ impl Allocation {
         }
     }
 
-    pub(super) fn add(&mut self, value: &Value) {
+    pub(crate) fn add(&mut self, value: &Value) {
         let id = normalized_id(&value.meter);
         if self.epochs.contains(&value.epoch)
             && let Some(own) = self.stated.get_mut(id.as_deref().unwrap_or(&value.meter))
@@ -47,7 +47,7 @@ impl Allocation {
         }
     }
 
-    pub(super) fn differences(&self, invoices: &[Invoice]) -> Vec<Cause> {
+    pub(crate) fn differences(&self, invoices: &[Invoice]) -> Vec<Cause> {
         invoices
             .iter()
             .filter_map(|invoice| self.difference(invoice))

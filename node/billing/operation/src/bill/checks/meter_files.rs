@@ -8,14 +8,14 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use community::{Direction, Invoice, Meter, Month, Span, Terms};
 use meters::{DailyProfile, EPOCH_SECONDS, Layout, Value};
+use protocol::input::ids::normalized as normalized_id;
 use study::Operation;
 
 use super::Cause;
 use super::allocation::Allocation;
-use server::api::normalized_id;
 
 /// `has_accepted_strangers` says whether an earlier run has accepted meters that no member has.
-pub(super) fn check(
+pub(crate) fn check(
     operation: &Operation,
     month: Month,
     invoices: &[Invoice],

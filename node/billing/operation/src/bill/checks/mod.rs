@@ -12,14 +12,14 @@ use protocol::response::books::community::ListedRun;
 use protocol::response::books::run::{BillingRun, FILE_CAUSES};
 use serde::Serialize;
 
-use crate::cli::community::shared::Session;
+use crate::session::Session;
 
 const UNLISTED_METER: &str = "unlisted-meter";
 
 /// What the files show against a final run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-enum Cause {
+pub(crate) enum Cause {
     /// The energy is that of the days that differ, of which `day` is the first.
     AllocationDiffers {
         member: String,
@@ -79,7 +79,7 @@ impl causes::Cause for Cause {
 
 /// All causes of a new run: those that the node has found, and those of the files. `earlier` are the recorded
 /// runs.
-pub(super) fn all(session: &Session, month: Month, run: &BillingRun, earlier: &[ListedRun]) -> Vec<Report> {
+pub fn all(session: &Session, month: Month, run: &BillingRun, earlier: &[ListedRun]) -> Vec<Report> {
     let mut reports = run.causes.clone().unwrap_or_default();
     let own = of_files(session, month, &run.invoices, earlier);
     reports.extend(own.iter().map(wording::report));

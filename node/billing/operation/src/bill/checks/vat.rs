@@ -6,9 +6,9 @@ use community::{Entry, Invoice, Item};
 use study::Operation;
 
 use super::Cause;
-use crate::cli::community::wording::is_blank;
+use crate::wording::is_blank;
 
-pub(super) fn check(operation: &Operation, invoices: &[Invoice]) -> Vec<Cause> {
+pub(crate) fn check(operation: &Operation, invoices: &[Invoice]) -> Vec<Cause> {
     let terms = &operation.terms;
     let members = terms.members.iter().zip(&operation.members);
     let members = BTreeMap::from_iter(members.map(|(member, party)| (&member.id, (member, party))));

@@ -4,9 +4,9 @@ use causes::{Command, Remedy, Report};
 use proofs::bill::invoice::kwh;
 
 use super::Cause;
-use crate::cli::community::wording::some_of;
+use crate::wording::some_of;
 
-pub(super) fn report(cause: &Cause) -> Report {
+pub(crate) fn report(cause: &Cause) -> Report {
     Report::of(cause, message(cause)).remedy(remedy(cause))
 }
 

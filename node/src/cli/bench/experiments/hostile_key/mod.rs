@@ -10,6 +10,7 @@ mod actions;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use causes::Failure;
 use config::identity::{self, public, sign_envelope};
 use ed25519_dalek::SigningKey;
 use futures::future::{try_join, try_join_all};
@@ -19,14 +20,13 @@ use ledger::{Action, ClusterId, Role, SealPolicy};
 use protocol::ErrorBody;
 use protocol::request::balancing::{AddSettlement, Journal};
 use serde_json::json;
+use server::base::seams::{Clock as _, SystemClock};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use self::actions::{Build, EPOCH_MS, KINDS, SCOPE};
 use super::Finding;
-use crate::cli::Failure;
 use crate::cli::bench::cluster::{Cluster, Layout, Setup};
 use crate::cli::bench::latency::Latencies;
-use server::base::seams::{Clock as _, SystemClock};
 
 const DURATION: Duration = Duration::from_secs(300);
 const TARGET_RSS_BYTES: u64 = 1_000_000_000;

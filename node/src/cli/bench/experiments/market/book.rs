@@ -2,12 +2,12 @@
 
 use std::cmp::Reverse;
 
+use causes::Failure;
 use ledger::market::{Clearing, Side};
 use protocol::request::balancing::SetSettlement;
 use protocol::request::market::{Order, SetOrders};
 use protocol::response::books::market::Summary;
 
-use crate::cli::Failure;
 use crate::cli::bench::population::mixed;
 
 pub(super) const MARKET: &str = "market";

@@ -10,6 +10,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
+use calls::idempotency::random_key;
+use calls::poll::Poll;
+use causes::Failure;
 use clap::Args;
 use config::identity;
 use gridseal_client::{ApiRequest, Client, new_nonce};
@@ -19,17 +22,14 @@ use ledger::query::certificate::verify_clearing;
 use ledger::{Action, Epoch};
 use protocol::request::{asset, balancing, market};
 use serde_json::json;
+use server::base::seams::{Clock as _, SystemClock};
 use terminal::thousands;
 use tokio::time::sleep;
 
+use self::book::{Books, MARKET, Outcome, member_id};
 use super::Finding;
-use crate::cli::Failure;
 use crate::cli::bench::cluster::{Cluster, Layout, Setup};
 use crate::cli::bench::latency::Latencies;
-use crate::cli::support::client::random_key;
-use crate::cli::support::poll::Poll;
-use book::{Books, MARKET, Outcome, member_id};
-use server::base::seams::{Clock as _, SystemClock};
 
 /// The epoch length while gates are timed.
 const EPOCH_MS: u64 = 1_000;

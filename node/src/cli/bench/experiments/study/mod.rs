@@ -7,15 +7,16 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
+use calls::idempotency;
+use causes::Failure;
 use clap::Args;
 use serde_json::{Value, json};
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
-use super::super::super::{Failure, call};
-use super::super::cluster::TempDir;
+use self::files::{Shape, Town};
 use super::Finding;
-use files::{Shape, Town};
+use crate::cli::bench::cluster::TempDir;
 
 /// The ratio of the two sizes, and of the homes in a wide file to those in the other shapes, which take ten
 /// times the bytes.
@@ -64,7 +65,7 @@ pub(super) async fn run(
     homes: u32,
     options: &StudyOptions,
 ) -> Result<Finding, Failure> {
-    let own = dir.join(format!("study-{}", call::random_key()?));
+    let own = dir.join(format!("study-{}", idempotency::random_key()?));
     let root = options.keep.as_ref().unwrap_or(&own);
     std::fs::create_dir(root).map_err(|error| {
         Failure::Usage(format!(

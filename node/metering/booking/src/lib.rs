@@ -1,0 +1,24 @@
+//! Brings the values of meter files into a cluster.
+//!
+//! A [`survey`] reads all files first. A [`run`] then takes one range of epochs after the other: [`lookup`]
+//! reads what the ledger has, the crate `import` decides what to book, and [`sending`] books and seals it.
+//!
+//! This crate is internal to GridSeal, and its interface may change in any release.
+
+mod advice;
+pub mod approval;
+pub mod certification;
+pub mod consent;
+pub mod energy;
+pub mod lookup;
+mod pace;
+pub mod reading;
+pub mod review;
+pub mod run;
+pub mod sending;
+pub mod sources;
+pub mod survey;
+pub mod wording;
+
+/// Imports need a cluster whose epochs are quarter-hours.
+pub const EPOCH_MS: u64 = meters::EPOCH_SECONDS.unsigned_abs() * 1_000;

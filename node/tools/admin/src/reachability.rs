@@ -1,0 +1,56 @@
+//! Tells a cluster that is down from one that is worth waiting for.
+
+use std::io::ErrorKind;
+use std::time::Duration;
+
+use causes::{Failure, printed};
+use futures::stream::{FuturesUnordered, StreamExt as _};
+use gridseal_client::address::is_loopback;
+use gridseal_client::{connect, simulated_nodes};
+use tokio::time::timeout;
+
+use crate::cluster_file;
+
+/// How long a node may take to accept or refuse a connection.
+const CONNECT: Duration = Duration::from_secs(1);
+
+/// Fails if all of these nodes refuse connections, since there is then no cluster to wait for, or if retrying
+/// can't help because their certificates are refused.
+pub async fn check_listening(nodes: &[String]) -> Result<(), Failure> {
+    if simulated_nodes().is_some() {
+        return Ok(());
+    }
+    let mut untrusted = None;
+    let mut attempts: FuturesUnordered<_> = nodes
+        .iter()
+        .map(|node| async move { (node, timeout(CONNECT, connect(node)).await) })
+        .collect();
+    while let Some((node, attempt)) = attempts.next().await {
+        match attempt {
+            Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {}
+            Ok(Err(error)) if error.kind() == ErrorKind::InvalidData => {
+                untrusted.get_or_insert(format!("{node}: {error}"));
+            }
+            // The node is listening, or has another problem that the request itself will report.
+            _ => return Ok(()),
+        }
+    }
+    if let Some(why) = untrusted {
+        return Err(Failure::Usage(why));
+    }
+    let start = if nodes.iter().all(|node| is_loopback(node)) && !cluster_file::is_production() {
+        format!(
+            "Start it with `{}` (and the same --data and --cluster, if any)",
+            printed("up")
+        )
+    } else {
+        format!(
+            "Start each node on its host, with `{}` or as a service",
+            printed("node")
+        )
+    };
+    Err(Failure::Unavailable(format!(
+        "connection refused at {}: is the cluster up? {start}, or name another node with --node",
+        nodes.join(", ")
+    )))
+}
