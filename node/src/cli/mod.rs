@@ -7,16 +7,12 @@
 mod asset;
 mod audit;
 mod backup;
-mod bench;
 mod bill;
 mod book;
 mod r#break;
 mod call;
-mod children;
 mod community;
 mod completions;
-mod demo;
-mod fault_controller;
 mod fault_wording;
 mod forward;
 mod help;

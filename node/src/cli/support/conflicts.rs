@@ -11,7 +11,7 @@ use ledger::query::consistency::{Conflict, Subject};
 const MAX_DESCRIBED: usize = 10;
 
 /// Describes the conflicts between these proofs.
-pub(super) fn describe(conflicts: &[Conflict], proofs: &[Source<'_>]) -> String {
+pub(in crate::cli) fn describe(conflicts: &[Conflict], proofs: &[Source<'_>]) -> String {
     let mut lines: Vec<String> = conflicts
         .iter()
         .take(MAX_DESCRIBED)
@@ -75,7 +75,7 @@ fn line(conflict: &Conflict, proofs: &[Source<'_>]) -> String {
 }
 
 /// "Node 1", or "Nodes 1, 2 and 3".
-pub(super) fn nodes(nodes: &BTreeSet<NodeId>) -> String {
+pub(in crate::cli) fn nodes(nodes: &BTreeSet<NodeId>) -> String {
     let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
     match &*nodes {
         [first @ .., last] if !first.is_empty() => format!("Nodes {} and {last}", first.join(", ")),

@@ -7,7 +7,7 @@ use ledger::query::certificate::Proof;
 
 use super::conflicts;
 
-pub(super) fn seal(proof: &Proof, verified: &Verified) -> String {
+pub(in crate::cli) fn seal(proof: &Proof, verified: &Verified) -> String {
     let verdict = &verified.verdict;
     let lineage = &verified.lineage;
     let keys = whose_keys(verified.is_endorsed);
@@ -63,7 +63,7 @@ pub(super) fn seal(proof: &Proof, verified: &Verified) -> String {
     )
 }
 
-pub(super) fn seals(count: usize, several: &Several) -> String {
+pub(in crate::cli) fn seals(count: usize, several: &Several) -> String {
     format!(
         "VALID: all {count} seals are final, of {} assets in {} epochs.\n\
          Proved: enough nodes with {} computed exactly these seals from the same log. Not proved: that the meters told the truth.\n\
@@ -74,7 +74,7 @@ pub(super) fn seals(count: usize, several: &Several) -> String {
     )
 }
 
-pub(super) fn clearing(cleared: &Cleared) -> String {
+pub(in crate::cli) fn clearing(cleared: &Cleared) -> String {
     let Cleared {
         proof,
         summary: proved,

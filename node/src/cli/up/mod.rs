@@ -3,7 +3,6 @@
 mod console;
 mod narration;
 mod node_count;
-mod readiness;
 
 use std::ffi::OsString;
 use std::fs::{File, TryLockError};
@@ -19,27 +18,24 @@ use calls::wait_notice::WaitNotice;
 use causes::{Command, Failure, printed};
 use clap::Args;
 use config::{Cluster, api_url, identity};
+use demo::live::{self, Live};
+use demo::market::{self, StreetMarket};
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
 use gridseal_client::Client;
 use host::log_filter;
+use local_cluster::{Children, FaultController, NodeSpec, readiness, recipes};
 use terminal::{errln, outln, output};
 use tokio::signal::unix::{SignalKind, signal};
 
 use self::console::Console;
 use self::narration::Narrator;
-use super::children::{Children, Recipe};
-use super::demo;
-use super::demo::live::{self, Live};
-use super::demo::market::{self, StreetMarket};
-use super::fault_controller::FaultController;
 use super::support::cluster_paths;
 use super::support::first_rules::FirstRules;
 use super::support::founding_permit::Founding;
 use super::support::founding_zone::FoundingZone;
+use super::support::seal_check;
 use super::{ClusterPaths, help, printed_commands};
-
-pub(super) use self::readiness::ready;
 
 /// How long to wait for exiting nodes to release their ports. A leader may spend five seconds on its
 /// handover.
@@ -180,7 +176,7 @@ impl Up {
         }
         let adopts = is_new && genesis.rules().is_none();
         if cluster.development {
-            let breakable = |recipe: &mut Recipe| recipe.arguments.push("--breakable".into());
+            let breakable = |recipe: &mut NodeSpec| recipe.arguments.push("--breakable".into());
             recipes.iter_mut().for_each(breakable);
         }
         if self.founding.is_accepted() {
@@ -332,7 +328,11 @@ impl Up {
 
         let waiting = WaitNotice::new();
         let client = Client::new(ready, TIMEOUT).with_progress(move |what| waiting.on(what));
-        demo::run(&client, &self.place.data, self.demo_epochs, self.demo).await
+        let Some(proof) = demo::run(&client, &self.place.data, self.demo_epochs, self.demo).await? else {
+            return Ok(false);
+        };
+        verify_example(&proof, &self.place.data)?;
+        Ok(true)
     }
 
     async fn narrator(&self, cluster: &Cluster, faults: &FaultController) -> Option<Narrator> {
@@ -371,6 +371,22 @@ impl Up {
     }
 }
 
+/// Verifies the demonstration's proof offline, as a third party would.
+fn verify_example(proof: &demo::SavedProof, data: &Path) -> Result<(), Failure> {
+    let trusted = seal_check::trust_genesis(&identity::genesis_path(data))?;
+    let verdict = seal_check::check_seal(&proof.text, &trusted)?;
+
+    outln!(
+        "\nAs an example, the seal of {} was checked offline against the keys in genesis.json:",
+        proof.what
+    );
+    for line in verdict.lines() {
+        outln!("  {line}");
+    }
+    outln!("  Its proof is in {}.", proof.file.display());
+    Ok(())
+}
+
 /// Reports what the cluster does until `trading` ends.
 async fn narrated(
     narrator: Option<Narrator>,
@@ -403,10 +419,6 @@ fn inherited_log_filter() -> Option<(String, OsString)> {
     }
     errln!("The nodes' logs use the filter RUST_LOG={directives:?}, because GRIDSEAL_LOG isn't set.");
     Some(("GRIDSEAL_LOG".to_owned(), directives.into()))
-}
-
-fn log_path(data: &Path, node: u64) -> PathBuf {
-    identity::node_dir(data, node).join("log")
 }
 
 /// SIGINT and SIGTERM.
@@ -490,26 +502,6 @@ fn free_ports(cluster: &Cluster) -> Result<(), Failure> {
         }
     }
     Ok(())
-}
-
-/// The command lines of a cluster's nodes. `file` is the cluster file, unless the built-in one is used.
-pub(super) fn recipes(cluster: &Cluster, file: Option<&Path>, data: &Path) -> Result<Vec<Recipe>, Failure> {
-    let program = std::env::current_exe()
-        .map_err(|error| Failure::Broken(format!("can't determine the path of this program: {error}")))?;
-    let recipe = |id: u64| {
-        let mut arguments: Vec<OsString> = vec!["node".into(), "--id".into(), id.to_string().into()];
-        if let Some(file) = file {
-            arguments.extend(["--cluster".into(), file.into()]);
-        }
-        arguments.extend(["--data".into(), data.into(), "--until-stdin-ends".into()]);
-        Recipe {
-            id,
-            program: program.clone(),
-            arguments,
-            log: log_path(data, id),
-        }
-    };
-    Ok(cluster.nodes.iter().map(|node| recipe(node.id)).collect())
 }
 
 #[cfg(test)]

@@ -5,18 +5,15 @@
 //! verdict. The crate `certifier` checks the folder of a study.
 
 mod bill_verdicts;
-mod conflicts;
-mod seal_verdicts;
 mod wording;
 
 use std::path::{Path, PathBuf};
 
 use ::causes::{Accepted, Cause as _, Failure, Report, printed};
 use books::files::FileError;
-use books::verify::{Error, Recoveries, TrustedKeys, bill, clearing, community, seals};
+use books::verify::{Error, TrustedKeys, bill, clearing, community, seals};
 use certifier::results;
 use clap::Args;
-use config::identity;
 use proofs::bill::ppa_invoice::is_page;
 use proofs::jwks;
 use serde_json::json;
@@ -24,6 +21,8 @@ use terminal::{causes, outln, text};
 
 use super::support::client;
 use super::support::input_limit::LimitOption;
+use super::support::seal_check::{check_seal, trust_genesis};
+use super::support::{conflicts, seal_verdicts};
 
 /// Verify offline a bill, invoices, the proofs from `gridseal call balancing.proof assetId=… epoch=…`, or a
 /// study's folder of results.
@@ -304,24 +303,6 @@ impl Verify {
         }
         verdict.map(drop)
     }
-}
-
-/// Trusts a genesis, and the record of recoveries beside it.
-pub(super) fn trust_genesis(file: &Path) -> Result<TrustedKeys, Failure> {
-    let genesis = identity::read_genesis(file)?;
-
-    let folder = file.parent().unwrap_or(Path::new(""));
-    let recoveries = Recoveries {
-        lineage: identity::load_lineage(folder, &genesis)?,
-        last_cut: identity::load_recovery(folder, &genesis)?.map_or(0, |last| last.cut),
-    };
-    Ok(TrustedKeys::by_genesis(genesis, recoveries))
-}
-
-/// Verifies the proof of a seal, and describes the result.
-pub(super) fn check_seal(text: &str, trusted: &TrustedKeys) -> Result<String, Failure> {
-    let (proof, verified) = seals::check(text, trusted)?;
-    Ok(seal_verdicts::seal(&proof, &verified))
 }
 
 fn check_seals(proofs: &[seals::Source<'_>], trusted: &TrustedKeys) -> Result<String, Failure> {

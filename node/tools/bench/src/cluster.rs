@@ -15,16 +15,14 @@ use config::identity::host_certificate::{HostCertificate, https_files};
 use config::identity::{self, os_entropy};
 use futures::future::join_all;
 use gridseal_client::{ApiRequest, Client, trust_ca_file};
-use local_cluster::{NodeAddresses, NodeProcess, NodeSpec, cluster_file};
+use local_cluster::readiness::ready;
+use local_cluster::{NodeAddresses, NodeProcess, NodeSpec, cluster_file, recipes, rotate_log};
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
 use raft::DiskWork;
 use serde_json::json;
 use server::base::seams::{Clock as _, SystemClock};
 use tokio::time::Instant;
-
-use crate::cli::children::rotate_log;
-use crate::cli::up::{ready, recipes};
 
 /// Nodes of the cluster.
 const NODES: u64 = 3;

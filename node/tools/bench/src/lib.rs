@@ -34,7 +34,6 @@ use terminal::outln;
 
 use self::baseline::Baseline;
 use self::machine::Machine;
-use super::support::client;
 
 /// Load a fresh cluster of three nodes on this machine, verify the ledger, and print throughput and latency.
 ///
@@ -43,7 +42,7 @@ use super::support::client;
 /// seconds are those of all processes, this one included; bytes are those that the nodes sent to the disk;
 /// RSS is the largest node's peak. Use a release build, and an idle machine.
 #[derive(Debug, Args)]
-pub(super) struct Bench {
+pub struct Bench {
     /// Run a short selection of the workloads, in about a minute.
     #[arg(long)]
     quick: bool,
@@ -80,7 +79,8 @@ pub(super) struct Bench {
 }
 
 impl Bench {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    /// Runs the selected workloads and experiments, and prints their figures.
+    pub async fn run(self) -> Result<(), Failure> {
         let plan = if self.quick {
             plan::quick(self.seconds)
         } else {
@@ -144,7 +144,8 @@ impl Bench {
             if !found.is_empty() {
                 all["experiments"] = Value::Object(found);
             }
-            return client::print(&all, false);
+            return terminal::output::print_text(format!("{all:#}"))
+                .map_err(|error| Failure::Broken(format!("standard output: {error}")));
         }
         if !rows.is_empty() {
             outln!("{}", report::render(&rows));

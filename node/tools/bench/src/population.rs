@@ -5,13 +5,12 @@
 
 use std::ops::Range;
 
+use demo::Week;
 use ledger::ROOT;
 use protocol::request::asset::{Rule, Upsert};
 use protocol::request::contract;
 use rand_xoshiro::SplitMix64;
 use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
-
-use super::super::demo::Week;
 
 /// The first epoch that is settled.
 pub(super) const FIRST_EPOCH: u64 = 1_900_000;

@@ -7,9 +7,9 @@
 mod chains;
 mod figures;
 mod history;
-pub(super) mod live;
+pub mod live;
 mod load;
-pub(super) mod market;
+pub mod market;
 mod own_data;
 mod proof;
 mod random;
@@ -26,23 +26,25 @@ use tokio::time::Instant;
 
 use self::street::Street;
 
-pub(super) use own_data::booked_epochs;
-pub(super) use week::Week;
+pub use own_data::booked_epochs;
+pub use proof::SavedProof;
+pub use week::{Meter, Week};
 
 /// Runs the demonstration, or what is missing of it, and prints what it shows. `epochs` limits the week.
-/// Returns `false` if it was left out of a user's own ledger, which `is_forced` overrides.
-pub(super) async fn run(
+/// Returns the proof of one of its seals, or `None` if it was left out of a user's own ledger, which
+/// `is_forced` overrides.
+pub async fn run(
     client: &Client,
     data: &Path,
     epochs: Option<usize>,
     is_forced: bool,
-) -> Result<bool, Failure> {
+) -> Result<Option<SavedProof>, Failure> {
     if !is_forced && let Some(example) = own_data::find(client, 0).await? {
         errln!(
             "The demonstration is left out, because this ledger has data of its own, such as {example}. To add it anyway, for good, \
              pass --demo. To see it in a new ledger, pass --data DIR."
         );
-        return Ok(false);
+        return Ok(None);
     }
     outln!(
         "\nThe EAF tutorial's example: production1 delivers 500 Wh to seller1, which passes them on to bigbalancer,\n\
@@ -96,16 +98,8 @@ pub(super) async fn run(
         chain.blocks
     );
 
-    let proved = proof::run(client, &week, &street, data).await?;
-    outln!(
-        "\nAs an example, the seal of {} was checked offline against the keys in genesis.json:",
-        proved.what
-    );
-    for line in proved.verdict.lines() {
-        outln!("  {line}");
-    }
-    outln!("  Its proof is in {}.", proved.file.display());
-    Ok(true)
+    let proof = proof::run(client, &week, &street, data).await?;
+    Ok(Some(proof))
 }
 
 async fn summary(client: &Client, week: &Week) -> Result<(), Failure> {

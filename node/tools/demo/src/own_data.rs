@@ -20,7 +20,7 @@ pub(super) async fn has_street(client: &Client, node: usize) -> Result<bool, Fai
 
 /// The number of the week's epochs that an earlier demonstration has booked; `None` if the ledger lacks the
 /// street.
-pub(in crate::cli) async fn booked_epochs(client: &Client) -> Result<Option<usize>, Failure> {
+pub async fn booked_epochs(client: &Client) -> Result<Option<usize>, Failure> {
     if !has_street(client, 0).await? {
         return Ok(None);
     }

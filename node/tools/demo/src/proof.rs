@@ -1,33 +1,32 @@
-//! Fetches the proof of one seal and verifies it offline, as a third party would.
+//! Fetches the proof of one seal and saves it, for a third party to verify offline.
 
 use std::path::{Path, PathBuf};
 
 use causes::Failure;
-use config::identity::genesis_path;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::balancing::Proof;
 
 use super::street::Street;
 use super::week::Week;
-use crate::cli::verify;
 
-/// A verified proof and its file.
+/// The proof of a seal, which nobody has verified yet.
 #[derive(Debug)]
-pub(super) struct Proved {
+pub struct SavedProof {
     /// The seal's asset and epoch.
-    pub(super) what: String,
-    /// The verifier's output.
-    pub(super) verdict: String,
-    pub(super) file: PathBuf,
+    pub what: String,
+    /// The proof as JSON.
+    pub text: String,
+    /// The file that it was saved in.
+    pub file: PathBuf,
 }
 
-/// Proves the seal of the household with the most contracts, in the quarter-hour with the most sun.
+/// Saves the proof for the household with the most contracts, in the quarter-hour with the most sun.
 pub(super) async fn run(
     client: &Client,
     week: &Week,
     street: &Street,
     data: &Path,
-) -> Result<Proved, Failure> {
+) -> Result<SavedProof, Failure> {
     let noon = week
         .epochs
         .iter()
@@ -48,16 +47,14 @@ pub(super) async fn run(
         .ok_or_else(|| Failure::Broken("no household owns a plant".to_owned()))?;
 
     let ask = ApiRequest::of(&Proof::new(seller, noon));
-    // The proof is saved and verified as the node sent it.
+    // The proof is saved as the node sent it.
     let proof = client.call(1, &ask).await?.ok(&ask.action)?;
     let file = data.join("proof.json");
     std::fs::write(&file, format!("{proof:#}\n"))
         .map_err(|error| Failure::Broken(format!("{}: {error}", file.display())))?;
-    let trusted = verify::trust_genesis(&genesis_path(data))?;
-    let verdict = verify::check_seal(&proof.to_string(), &trusted)?;
-    Ok(Proved {
+    Ok(SavedProof {
         what: format!("{seller} in epoch {noon}"),
-        verdict,
+        text: proof.to_string(),
         file,
     })
 }

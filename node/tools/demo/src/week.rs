@@ -16,7 +16,7 @@ pub(super) enum Kind {
 
 /// One column of the data.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::cli) struct Meter {
+pub struct Meter {
     /// Its asset id, as the data names it: `LV3.101_Load_7`.
     pub(super) id: String,
     /// Whether it measures consumption or production.
@@ -25,16 +25,16 @@ pub(in crate::cli) struct Meter {
 
 /// All readings.
 #[derive(Debug, Clone)]
-pub(in crate::cli) struct Week {
+pub struct Week {
     /// The meters, in the file's order.
-    pub(in crate::cli) meters: Vec<Meter>,
+    pub meters: Vec<Meter>,
     /// The epochs, ascending, each with one reading in Wh per meter.
-    pub(in crate::cli) epochs: Vec<(u64, Vec<i64>)>,
+    pub epochs: Vec<(u64, Vec<i64>)>,
 }
 
 impl Week {
     /// The week that ships with the product.
-    pub(in crate::cli) fn shipped() -> Self {
+    pub fn shipped() -> Self {
         #[expect(clippy::expect_used, reason = "a test parses the very same constant")]
         Self::parse(WEEK).expect("the built-in data is well-formed")
     }
@@ -86,7 +86,7 @@ impl Week {
     }
 
     /// Whether a column counts production.
-    pub(in crate::cli) fn produces(&self, meter: usize) -> bool {
+    pub fn produces(&self, meter: usize) -> bool {
         self.meters[meter].kind == Kind::Pv
     }
 

@@ -14,7 +14,6 @@ use std::time::Duration;
 use std::{fs, io};
 
 use causes::Failure;
-use local_cluster::{NodeProcess, NodeSpec, last_log_line};
 use rustix::process::Signal;
 use terminal::errln;
 use tokio::net::UnixStream;
@@ -22,9 +21,8 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::fault_controller::{FaultController, Process};
-
-pub(super) use local_cluster::NodeSpec as Recipe;
+use crate::fault_controller::{FaultController, Process};
+use crate::process::{NodeProcess, NodeSpec, last_log_line};
 
 /// How long a node may take to stop by itself before it is killed.
 const GRACE: Duration = Duration::from_secs(15);
@@ -38,7 +36,7 @@ const MAX_BACKOFF: Duration = Duration::from_secs(60);
 
 /// All nodes of this machine.
 #[derive(Debug)]
-pub(super) struct Children {
+pub struct Children {
     watchers: JoinSet<()>,
     stop: watch::Sender<bool>,
     /// One message for each node that is in a crash loop and has never started successfully.
@@ -47,7 +45,7 @@ pub(super) struct Children {
 
 impl Children {
     /// Starts all nodes, with these additional environment variables.
-    pub(super) fn start(
+    pub fn start(
         specs: Vec<NodeSpec>,
         env: &[(String, OsString)],
         faults: &FaultController,
@@ -76,7 +74,7 @@ impl Children {
 
     /// Completes with the last error if every node is in a crash loop and has never run. Otherwise the
     /// failing nodes are restarted indefinitely.
-    pub(super) async fn none_starts(&mut self) -> Failure {
+    pub async fn none_starts(&mut self) -> Failure {
         let mut last = String::new();
         for _ in 0..self.watchers.len() {
             match self.crash_loops.recv().await {
@@ -89,7 +87,7 @@ impl Children {
     }
 
     /// Stops every node gracefully; kills those that don't within 15 s.
-    pub(super) async fn stop(mut self) {
+    pub async fn stop(mut self) {
         // No receiver means that every watcher has ended.
         let _ = self.stop.send(true);
         while self.watchers.join_next().await.is_some() {}
@@ -101,7 +99,7 @@ fn broken(spec: &NodeSpec, error: &io::Error) -> Failure {
 }
 
 /// Renames the previous run's log to `log.old`.
-pub(super) fn rotate_log(log: &Path) -> io::Result<()> {
+pub fn rotate_log(log: &Path) -> io::Result<()> {
     if let Some(directory) = log.parent() {
         config::identity::create_private_dir(directory)?;
     }

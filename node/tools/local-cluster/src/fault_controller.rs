@@ -13,8 +13,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::demo::live::LiveSwitch;
-use super::fault_wording::Faults;
+use crate::live_switch::LiveSwitch;
 use server::fault_injection::{
     Delays, FaultCommand, FaultKind, FaultState, ParentMessage, ParentRequest, json_line,
 };
@@ -26,14 +25,15 @@ const OBSERVATION: Duration = Duration::from_millis(500);
 
 /// Announces a fault command, which waits briefly until this is dropped.
 #[derive(Debug)]
-pub(in crate::cli) struct Imminent {
-    pub(in crate::cli) kind: FaultKind,
+pub struct Imminent {
+    /// What the command asks for.
+    pub kind: FaultKind,
     _release: oneshot::Sender<()>,
 }
 
 /// The desired state of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cli) enum Process {
+pub(crate) enum Process {
     Runs,
     RunsWrongly,
     Stopped,
@@ -58,7 +58,7 @@ impl Process {
 
 /// The injected faults of all nodes. Clones share the state.
 #[derive(Clone, Debug)]
-pub(in crate::cli) struct FaultController {
+pub struct FaultController {
     nodes: Arc<[NodeId]>,
     broken: watch::Sender<FaultState>,
     /// Changed before `broken` notifies its receivers.
@@ -67,11 +67,12 @@ pub(in crate::cli) struct FaultController {
     alive: Arc<Mutex<BTreeSet<NodeId>>>,
     observer: Arc<Mutex<Option<mpsc::Sender<Imminent>>>>,
     /// Requests about live trading arrive on the same channel.
-    pub(in crate::cli) live: LiveSwitch,
+    pub live: LiveSwitch,
 }
 
 impl FaultController {
-    pub(in crate::cli) fn new(nodes: impl Iterator<Item = NodeId>) -> FaultController {
+    /// Starts without faults.
+    pub fn new(nodes: impl Iterator<Item = NodeId>) -> FaultController {
         FaultController {
             nodes: nodes.collect(),
             broken: watch::Sender::default(),
@@ -82,14 +83,18 @@ impl FaultController {
         }
     }
 
-    pub(in crate::cli) fn in_force(&self) -> Faults {
-        let state = self.broken.borrow().clone();
-        let delays = self.delays.lock().clone();
-        Faults { state, delays }
+    /// The faults in force, except delays.
+    pub fn state(&self) -> FaultState {
+        self.broken.borrow().clone()
+    }
+
+    /// The delays in force.
+    pub fn delays(&self) -> Delays {
+        self.delays.lock().clone()
     }
 
     /// Records that a node's process has exited. [`FaultController::attend`] records its start.
-    pub(in crate::cli) fn exited(&self, node: NodeId) {
+    pub(crate) fn exited(&self, node: NodeId) {
         self.alive.lock().remove(&node);
     }
 
@@ -101,7 +106,7 @@ impl FaultController {
     }
 
     /// Lets the caller look at the cluster before each fault command.
-    pub(in crate::cli) fn observe(&self) -> mpsc::Receiver<Imminent> {
+    pub fn observe(&self) -> mpsc::Receiver<Imminent> {
         let (sender, receiver) = mpsc::channel(1);
         *self.observer.lock() = Some(sender);
         receiver
@@ -120,12 +125,12 @@ impl FaultController {
     }
 
     /// Waits until the desired state of a node's process differs from `process`, and returns it.
-    pub(in crate::cli) async fn other_than(&self, node: NodeId, process: Process) -> Process {
+    pub(crate) async fn other_than(&self, node: NodeId, process: Process) -> Process {
         self.until(node, |wanted| wanted != process).await
     }
 
     /// Waits until a node should be running, and returns its desired state.
-    pub(in crate::cli) async fn to_run(&self, node: NodeId) -> Process {
+    pub(crate) async fn to_run(&self, node: NodeId) -> Process {
         self.until(node, |wanted| !wanted.is_down()).await
     }
 
@@ -197,12 +202,7 @@ impl FaultController {
     }
 
     /// Sends fault updates to a node and serves its requests, until it exits or the returned set is dropped.
-    pub(in crate::cli) fn attend(
-        &self,
-        node: NodeId,
-        process: Process,
-        line: Option<UnixStream>,
-    ) -> JoinSet<()> {
+    pub(crate) fn attend(&self, node: NodeId, process: Process, line: Option<UnixStream>) -> JoinSet<()> {
         self.alive.lock().insert(node);
 
         let mut attending = JoinSet::new();

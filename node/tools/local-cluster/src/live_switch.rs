@@ -7,7 +7,7 @@ use server::fault_injection::{LiveCommand, LiveState, LiveStatus};
 
 /// The switch and its status. Clones share them.
 #[derive(Clone, Debug)]
-pub(in crate::cli) struct LiveSwitch(watch::Sender<LiveStatus>);
+pub struct LiveSwitch(watch::Sender<LiveStatus>);
 
 impl Default for LiveSwitch {
     fn default() -> Self {
@@ -46,7 +46,7 @@ fn enter(status: &mut LiveStatus, state: LiveState) {
 
 impl LiveSwitch {
     /// Carries out a request, and returns the status or the reason for a refusal.
-    pub(in crate::cli) fn answer(&self, command: LiveCommand) -> Result<LiveStatus, String> {
+    pub fn answer(&self, command: LiveCommand) -> Result<LiveStatus, String> {
         self.0.send_modify(|status| match command {
             LiveCommand::Start if status.state == LiveState::Off => enter(status, LiveState::Trading),
             LiveCommand::Stop if is_on(status) => enter(status, LiveState::Off),
@@ -60,24 +60,26 @@ impl LiveSwitch {
         }
     }
 
-    pub(super) fn set_range(&self, first: u64, limit: u64) {
+    /// Sets the first epoch, and the number of epochs after which trading stops.
+    pub fn set_range(&self, first: u64, limit: u64) {
         self.0.send_modify(|status| {
             status.first = first;
             status.limit = limit;
         });
     }
 
-    pub(super) fn set_traded(&self, traded: u64) {
+    /// Sets the number of epochs that have been traded.
+    pub fn set_traded(&self, traded: u64) {
         self.0.send_modify(|status| status.traded = traded);
     }
 
     /// From now on it can be switched on.
-    pub(super) fn offer(&self) {
+    pub fn offer(&self) {
         self.0.send_modify(|status| enter(status, LiveState::Off));
     }
 
     /// Has no effect while it is off.
-    pub(super) fn set_waiting(&self, is_waiting: bool) {
+    pub fn set_waiting(&self, is_waiting: bool) {
         let state = if is_waiting {
             LiveState::Waiting
         } else {
@@ -91,14 +93,15 @@ impl LiveSwitch {
     }
 
     /// From now on it can't be switched on.
-    pub(super) fn end(&self, state: LiveState, message: &str) {
+    pub fn end(&self, state: LiveState, message: &str) {
         self.0.send_modify(|status| {
             status.state = state;
             status.message = message.to_owned();
         });
     }
 
-    pub(super) async fn until_on(&self) {
+    /// Waits until it is switched on.
+    pub async fn until_on(&self) {
         // `self` is a sender, so the channel stays open.
         let _ = self.0.subscribe().wait_for(is_on).await;
     }

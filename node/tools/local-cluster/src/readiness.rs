@@ -10,19 +10,15 @@ use gridseal_client::{ApiRequest, Client};
 use terminal::errln;
 use tokio::time::Instant;
 
-use super::PAUSE;
-
+/// The polling interval.
+const PAUSE: Duration = Duration::from_millis(50);
 /// How long the nodes may take to be ready.
 const READY: Duration = Duration::from_secs(60);
 /// How long a node may take before the others are asked whether it was removed.
 const REMOVED: Duration = Duration::from_secs(3);
 
 /// Waits until a majority is ready, warns if a node isn't, and returns the ready nodes' positions.
-pub(super) async fn majority(
-    client: &Client,
-    ids: &[u64],
-    may_time_out: bool,
-) -> Result<Vec<usize>, Failure> {
+pub async fn majority(client: &Client, ids: &[u64], may_time_out: bool) -> Result<Vec<usize>, Failure> {
     let waiting = WaitNotice::new();
     loop {
         let (ready, late) = readiness(client, ids, &waiting).await?;
@@ -43,7 +39,7 @@ pub(super) async fn majority(
 }
 
 /// Waits until every node says that it is ready.
-pub(in crate::cli) async fn ready(client: &Client) -> Result<(), Failure> {
+pub async fn ready(client: &Client) -> Result<(), Failure> {
     match readiness(client, &[], &WaitNotice::new()).await? {
         (_, Some(late)) => Err(late),
         (_, None) => Ok(()),

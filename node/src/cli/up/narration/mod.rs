@@ -14,6 +14,7 @@ use std::time::Duration;
 use config::{Cluster, identity};
 use futures::future::join_all;
 use gridseal_client::{Client, Error};
+use local_cluster::{FaultController, Imminent};
 use protocol::request::cluster;
 use protocol::response::books::audit::Block;
 use protocol::response::node::status::Status;
@@ -24,7 +25,7 @@ use tokio::time::{Instant, timeout};
 
 use self::blocks::{Batch, Copies};
 use self::change_tracker::ChangeTracker;
-use crate::cli::fault_controller::{FaultController, Imminent};
+use crate::cli::fault_wording::Faults;
 
 const POLL: Duration = Duration::from_millis(500);
 /// How long a node may take to list blocks.
@@ -91,7 +92,11 @@ impl Narrator {
 
     /// Reads the nodes, and prints what has changed. `is_urgent` reports blocks without the usual pauses.
     async fn look(&mut self, is_urgent: bool) {
-        print(self.tracker.faults(self.faults.in_force()));
+        let in_force = Faults {
+            state: self.faults.state(),
+            delays: self.faults.delays(),
+        };
+        print(self.tracker.faults(in_force));
 
         let (statuses, silent) = self.statuses().await;
         print(self.tracker.nodes(&statuses, &silent, Instant::now()));

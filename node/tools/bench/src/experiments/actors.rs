@@ -14,11 +14,11 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::Finding;
-use crate::cli::bench::cluster::{Cluster, Layout, Setup, metric_value};
-use crate::cli::bench::latency::Latencies;
-use crate::cli::bench::payload::{self, Encoding};
-use crate::cli::bench::population::{FIRST_EPOCH, Population, Slice};
-use crate::cli::bench::workload;
+use crate::cluster::{Cluster, Layout, Setup, metric_value};
+use crate::latency::Latencies;
+use crate::payload::{self, Encoding};
+use crate::population::{FIRST_EPOCH, Population, Slice};
+use crate::workload;
 
 /// Meters, each with a contract.
 const METERS: usize = 20_000;

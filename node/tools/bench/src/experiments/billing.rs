@@ -18,8 +18,8 @@ use tokio::time::Instant;
 
 use super::Finding;
 use super::import::{EPOCHS_A_DAY, FIRST_EPOCH, archived};
-use crate::cli::bench::cluster::{Cluster, Setup};
-use crate::cli::bench::population::mixed;
+use crate::cluster::{Cluster, Setup};
+use crate::population::mixed;
 
 /// The billed month, which begins with [`FIRST_EPOCH`].
 const MONTH: &str = "2015-01";

@@ -14,10 +14,10 @@ use terminal::thousands;
 use tokio::time::Instant;
 
 use super::{EUROPE, Finding};
-use crate::cli::bench::cluster::{Cluster, Setup};
-use crate::cli::bench::load::{Load, LoadSpec};
-use crate::cli::bench::population::Population;
-use crate::cli::bench::throttle::{RateLimit, Throttle};
+use crate::cluster::{Cluster, Setup};
+use crate::load::{Load, LoadSpec};
+use crate::population::Population;
+use crate::throttle::{RateLimit, Throttle};
 
 /// The number of meters that the load books for.
 const METERS: usize = 10_000;

@@ -15,11 +15,11 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Finding;
-use crate::cli::bench::check;
-use crate::cli::bench::cluster::{Cluster, Setup};
-use crate::cli::bench::load::{Acknowledged, LoadResult, Schedule};
-use crate::cli::bench::payload::{self, Encoder as _};
-use crate::cli::bench::population::Population;
+use crate::check;
+use crate::cluster::{Cluster, Setup};
+use crate::load::{Acknowledged, LoadResult, Schedule};
+use crate::payload::{self, Encoder as _};
+use crate::population::Population;
 
 /// Leaders killed.
 const ROUNDS: usize = 10;

@@ -16,7 +16,7 @@ use tokio::time::{Instant, interval};
 
 use super::Finding;
 use super::import::{EPOCHS_A_DAY, FIRST_EPOCH, LABEL, drawn, import, meter, write};
-use crate::cli::bench::cluster::{Cluster, Setup, metric_value};
+use crate::cluster::{Cluster, Setup, metric_value};
 
 const EPOCH_S: u64 = 900;
 /// The live part has this many times the meters of the backlog.

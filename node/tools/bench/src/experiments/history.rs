@@ -14,14 +14,14 @@ use terminal::thousands;
 use tokio::time::Instant;
 
 use super::{EUROPE, Finding, memory};
-use crate::cli::bench::check;
-use crate::cli::bench::cluster::{Cluster, Setup};
-use crate::cli::bench::latency::Latencies;
-use crate::cli::bench::load::{Load, LoadResult, LoadSpec};
-use crate::cli::bench::population::{FIRST_EPOCH, Population};
-use crate::cli::bench::sealer::Sealer;
-use crate::cli::bench::throttle::{RateLimit, Throttle};
-use crate::cli::bench::workload::prepare;
+use crate::check;
+use crate::cluster::{Cluster, Setup};
+use crate::latency::Latencies;
+use crate::load::{Load, LoadResult, LoadSpec};
+use crate::population::{FIRST_EPOCH, Population};
+use crate::sealer::Sealer;
+use crate::throttle::{RateLimit, Throttle};
+use crate::workload::prepare;
 
 const BATCH: usize = 4_000;
 const CLIENTS: usize = 4;

@@ -30,8 +30,8 @@ use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
 use super::Finding;
-use crate::cli::bench::cluster::{Cluster, Setup};
-use crate::cli::bench::population::mixed;
+use crate::cluster::{Cluster, Setup};
+use crate::population::mixed;
 
 pub(super) const EPOCHS_A_DAY: u64 = 96;
 /// 1 January 2015, 00:00 UTC, so that the longest file ends in the past.

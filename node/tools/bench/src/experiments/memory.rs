@@ -11,9 +11,9 @@ use serde_json::json;
 use terminal::thousands;
 
 use super::Finding;
-use crate::cli::bench::cluster::{Cluster, Setup};
-use crate::cli::bench::load::{Load, LoadSpec};
-use crate::cli::bench::population::Population;
+use crate::cluster::{Cluster, Setup};
+use crate::load::{Load, LoadSpec};
+use crate::population::Population;
 
 /// The number of meters. Each reports once per epoch.
 const METERS: usize = 100_000;

@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use super::Finding;
 use super::import::{EPOCHS_A_DAY, FIRST_EPOCH, archived, drawn, output_of};
-use crate::cli::bench::cluster::{Cluster, Layout, Setup};
+use crate::cluster::{Cluster, Layout, Setup};
 
 /// The correction covers at most this many days.
 const CORRECTED_DAYS: u64 = 30;

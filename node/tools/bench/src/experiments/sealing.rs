@@ -18,10 +18,10 @@ use terminal::thousands;
 use tokio::time::Instant;
 
 use super::Finding;
-use crate::cli::bench::cluster::{Cluster, Layout, Setup};
-use crate::cli::bench::payload::{self, Encoder, Encoding};
-use crate::cli::bench::population::{FIRST_EPOCH, Population, Slice};
-use crate::cli::bench::sealer::certified_everywhere;
+use crate::cluster::{Cluster, Layout, Setup};
+use crate::payload::{self, Encoder, Encoding};
+use crate::population::{FIRST_EPOCH, Population, Slice};
+use crate::sealer::certified_everywhere;
 
 /// Assets of the epochs that are sealed.
 const SIZES: [usize; 4] = [1_000, 10_000, 100_000, 1_000_000];

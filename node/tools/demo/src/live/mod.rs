@@ -5,13 +5,13 @@
 //! users' examples book.
 
 mod plan;
-mod switch;
 mod trader;
 
 use std::time::Duration;
 
 use causes::Failure;
 use gridseal_client::Client;
+use local_cluster::LiveSwitch;
 use server::fault_injection::{LiveCommand, LiveState};
 use terminal::{errln, outln};
 use tokio::time::{Instant, sleep, sleep_until};
@@ -19,10 +19,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 use self::plan::Plan;
 use self::trader::Trader;
 
-pub(in crate::cli) use switch::LiveSwitch;
-
 /// It stops after this many epochs: two weeks of the street, in 45 minutes.
-pub(in crate::cli) const LIMIT: u16 = super::street::LIVE_EPOCHS;
+pub const LIMIT: u16 = super::street::LIVE_EPOCHS;
 /// The time from one epoch to the next.
 const PACE: Duration = Duration::from_secs(2);
 /// The pause after an attempt that failed.
@@ -30,7 +28,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 
 /// Live trading on one cluster.
 #[derive(Debug)]
-pub(in crate::cli) struct Live<'a> {
+pub struct Live<'a> {
     client: &'a Client,
     switch: &'a LiveSwitch,
     plan: Plan,
@@ -38,12 +36,7 @@ pub(in crate::cli) struct Live<'a> {
 
 impl<'a> Live<'a> {
     /// `demo_epochs` is the limit of the demonstration, if it had one.
-    pub(in crate::cli) fn new(
-        client: &'a Client,
-        switch: &'a LiveSwitch,
-        demo_epochs: Option<usize>,
-        limit: u16,
-    ) -> Self {
+    pub fn new(client: &'a Client, switch: &'a LiveSwitch, demo_epochs: Option<usize>, limit: u16) -> Self {
         let plan = Plan::new(demo_epochs, limit);
         switch.set_range(plan.live.start, limit.into());
         Self { client, switch, plan }
@@ -51,7 +44,7 @@ impl<'a> Live<'a> {
 
     /// Refuses `--live` before the demonstration books anything. `is_forced` accepts a ledger with other
     /// data.
-    pub(in crate::cli) async fn check_before_demo(&self, is_forced: bool) -> Result<(), Failure> {
+    pub async fn check_before_demo(&self, is_forced: bool) -> Result<(), Failure> {
         let checked = self
             .retry(async |trader| trader.check_before_demo(is_forced).await)
             .await;
@@ -62,7 +55,7 @@ impl<'a> Live<'a> {
     ///
     /// # Errors
     /// `Usage` if this cluster can't have live trading.
-    pub(in crate::cli) async fn prepare(&self) -> Result<u64, Failure> {
+    pub async fn prepare(&self) -> Result<u64, Failure> {
         let next = self.retry(async |trader| trader.position().await).await;
         let next = next.map_err(|why| Failure::Usage(self.refuse(&why)))?;
         self.switch.set_traded(next - self.plan.live.start);
@@ -78,7 +71,7 @@ impl<'a> Live<'a> {
     ///
     /// # Errors
     /// `Refused` if it had to stop early.
-    pub(in crate::cli) async fn run(&self, next: u64, start: bool) -> Result<(), Failure> {
+    pub async fn run(&self, next: u64, start: bool) -> Result<(), Failure> {
         if start && let Err(finished) = self.switch.answer(LiveCommand::Start) {
             errln!("{finished}");
         }

@@ -13,8 +13,8 @@ use protocol::request::{balancing, cluster, contract};
 use tokio::time::timeout;
 
 use super::plan::{self, LABEL, MAX_CONTRACTS, NO_DEMO, Plan};
-use crate::cli::demo::street::GRID;
-use crate::cli::demo::{history, own_data};
+use crate::street::GRID;
+use crate::{history, own_data};
 
 /// After this long an attempt is given up, and a node is chosen again.
 const ATTEMPT: Duration = Duration::from_secs(5);

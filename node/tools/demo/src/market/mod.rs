@@ -31,13 +31,13 @@ const LONGEST_EPOCH_MS: u64 = 60_000;
 const CATCH_UP: usize = 48;
 
 /// Parses the name of a house.
-pub(in crate::cli) fn house(text: &str) -> Result<usize, String> {
+pub fn house(text: &str) -> Result<usize, String> {
     let found = (0..HOUSES).find(|house| name(*house) == text);
     found.ok_or_else(|| format!("expected {} to {}", name(0), name(HOUSES - 1)))
 }
 
 /// The cluster and its file if its epochs are short, or else a copy in `data` that has short ones.
-pub(in crate::cli) fn with_short_epochs(
+pub fn with_short_epochs(
     cluster: Cluster,
     file: Option<PathBuf>,
     data: &Path,
@@ -118,7 +118,7 @@ impl Site {
 }
 
 /// The street's market on one cluster.
-pub(in crate::cli) struct StreetMarket<'a> {
+pub struct StreetMarket<'a> {
     client: &'a Client,
     epoch_ms: u64,
     sites: Vec<Site>,
@@ -130,7 +130,7 @@ pub(in crate::cli) struct StreetMarket<'a> {
 
 impl<'a> StreetMarket<'a> {
     /// Creates what is missing of the houses and their market. `client` has the nodes of `cluster`, in order.
-    pub(in crate::cli) async fn open(client: &'a Client, cluster: &Cluster) -> Result<Self, Failure> {
+    pub async fn open(client: &'a Client, cluster: &Cluster) -> Result<Self, Failure> {
         if client.find(0, &market::Get::new(MARKET)).await?.is_none() {
             client.write(0, &houses::terms(), random_key()?).await?;
         }
@@ -180,7 +180,7 @@ impl<'a> StreetMarket<'a> {
     ///
     /// # Errors
     /// If the nodes refuse a meter value or a seal.
-    pub(in crate::cli) async fn run(mut self, epochs: u16, agents: &[usize]) -> Result<(), Failure> {
+    pub async fn run(mut self, epochs: u16, agents: &[usize]) -> Result<(), Failure> {
         let street = &Houses::example();
         let length = Duration::from_millis(self.epoch_ms);
         let mut left = epochs;

@@ -12,7 +12,7 @@ use ledger::{
     RosterBatch, Settlement, Timestamp, Wh,
 };
 
-use crate::cli::bench::population::mixed;
+use crate::population::mixed;
 
 pub(super) const SCOPE: &str = "x/";
 pub(super) const EPOCH_MS: u64 = 900_000;

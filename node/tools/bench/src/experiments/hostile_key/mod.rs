@@ -25,8 +25,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use self::actions::{Build, EPOCH_MS, KINDS, SCOPE};
 use super::Finding;
-use crate::cli::bench::cluster::{Cluster, Layout, Setup};
-use crate::cli::bench::latency::Latencies;
+use crate::cluster::{Cluster, Layout, Setup};
+use crate::latency::Latencies;
 
 const DURATION: Duration = Duration::from_secs(300);
 const TARGET_RSS_BYTES: u64 = 1_000_000_000;

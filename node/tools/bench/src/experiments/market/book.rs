@@ -8,7 +8,7 @@ use protocol::request::balancing::SetSettlement;
 use protocol::request::market::{Order, SetOrders};
 use protocol::response::books::market::Summary;
 
-use crate::cli::bench::population::mixed;
+use crate::population::mixed;
 
 pub(super) const MARKET: &str = "market";
 

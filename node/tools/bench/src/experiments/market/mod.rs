@@ -28,8 +28,8 @@ use tokio::time::sleep;
 
 use self::book::{Books, MARKET, Outcome, member_id};
 use super::Finding;
-use crate::cli::bench::cluster::{Cluster, Layout, Setup};
-use crate::cli::bench::latency::Latencies;
+use crate::cluster::{Cluster, Layout, Setup};
+use crate::latency::Latencies;
 
 /// The epoch length while gates are timed.
 const EPOCH_MS: u64 = 1_000;

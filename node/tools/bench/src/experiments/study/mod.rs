@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use self::files::{Shape, Town};
 use super::Finding;
-use crate::cli::bench::cluster::TempDir;
+use crate::cluster::TempDir;
 
 /// The ratio of the two sizes, and of the homes in a wide file to those in the other shapes, which take ten
 /// times the bytes.
