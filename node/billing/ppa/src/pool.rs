@@ -1,0 +1,372 @@
+//! A seller's pool: the shared PPAs that have one priority, and so divide its surplus among them
+//! (docs/internals/rules.md, "Pools").
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::ops::Range;
+
+use causes::{Failure, printed};
+use formatting::{shell_word as quoted, short_decimal};
+use ledger::Action;
+use ledger::model::contract::{Delivery, Direction, POOL_PRIORITY, WHOLE_SHARE};
+use protocol::response::books::ppa::{DatedPriority, Ppa};
+use terminal::text::say;
+
+use crate::calendar::Calendar;
+use crate::session::Session;
+use crate::waiting::Waiting;
+use crate::wording::{listed, listed_ids};
+
+/// How a shared PPA's part of the surplus is determined.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sharing {
+    /// In proportion to what its buyer needs.
+    ByNeed,
+    /// As an agreed share.
+    Fixed {
+        /// Of the whole surplus.
+        millionths: u32,
+    },
+}
+
+impl Sharing {
+    /// `None` unless the PPA is shared.
+    pub fn of(ppa: &Ppa) -> Option<Sharing> {
+        let fraction = ppa.current.fields.share?;
+        let millionths = fraction.map(|fraction| (fraction * f64::from(WHOLE_SHARE)).round() as i64);
+        Some(Sharing::new(millionths.map(u32::try_from).transpose().ok()?))
+    }
+
+    /// A fixed share if there is one, and otherwise by need.
+    pub fn new(millionths: Option<u32>) -> Sharing {
+        millionths.map_or(Sharing::ByNeed, |millionths| Sharing::Fixed { millionths })
+    }
+
+    fn millionths(self) -> Option<u32> {
+        match self {
+            Sharing::ByNeed => None,
+            Sharing::Fixed { millionths } => Some(millionths),
+        }
+    }
+}
+
+impl fmt::Display for Sharing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Sharing::ByNeed => f.write_str("by need"),
+            Sharing::Fixed { millionths } => f.write_str(&percent(u64::from(*millionths))),
+        }
+    }
+}
+
+/// A shared sale, or a request to add one that waits for approval.
+struct Member {
+    id: String,
+    buyer: String,
+    sharing: Sharing,
+    lifetime: Range<u64>,
+    /// From epoch 0 on. Empty for a request that takes the pool's place, whichever that will be.
+    priorities: Vec<DatedPriority>,
+    /// Whether it is only a request, which `gridseal ppa end` doesn't know.
+    is_waiting: bool,
+}
+
+impl Member {
+    /// `None` unless it is a shared sale of this seller that may deliver at some time.
+    fn of_ppa(ppa: &Ppa, seller: &str) -> Option<Member> {
+        if !is_shared_sale(ppa, seller) || !ppa.overlaps(&(0..u64::MAX)) {
+            return None;
+        }
+
+        Some(Member {
+            id: ppa.id().to_owned(),
+            buyer: ppa.roles()[1].to_owned(),
+            sharing: Sharing::of(ppa)?,
+            lifetime: ppa.lifetime(),
+            priorities: ppa.priorities.clone(),
+            is_waiting: false,
+        })
+    }
+
+    /// `None` unless it adds a shared sale of this seller.
+    fn of_request(waiting: &Waiting, seller: &str, next_epoch: u64) -> Option<Member> {
+        let Action::AddContract { terms, priority, .. } = &waiting.action else {
+            return None;
+        };
+        let Delivery::Shared { share } = terms.delivery else {
+            return None;
+        };
+        if terms.asset.as_str() != seller || terms.direction != Direction::To {
+            return None;
+        }
+
+        let end = terms.valid_until.map_or(u64::MAX, |last| last.get() + 1);
+        let dated = (*priority != POOL_PRIORITY).then_some(DatedPriority {
+            valid_from: 0,
+            priority: *priority,
+        });
+        Some(Member {
+            id: terms.id.to_string(),
+            buyer: terms.partner.to_string(),
+            sharing: Sharing::new(share),
+            lifetime: waiting.request.start(next_epoch, 0)..end,
+            priorities: Vec::from_iter(dated),
+            is_waiting: true,
+        })
+    }
+
+    /// Those of these epochs in which it runs.
+    fn epochs_in(&self, epochs: &Range<u64>) -> Range<u64> {
+        self.lifetime.start.max(epochs.start)..self.lifetime.end.min(epochs.end)
+    }
+
+    fn priority_in(&self, epoch: u64) -> Option<i64> {
+        let dated = self.priorities.iter().rfind(|dated| dated.valid_from <= epoch)?;
+        Some(dated.priority)
+    }
+
+    /// The priorities that it has while it runs in these epochs.
+    fn priorities_in(&self, epochs: &Range<u64>) -> Vec<i64> {
+        let common = self.epochs_in(epochs);
+        let later = self
+            .priorities
+            .iter()
+            .filter(|dated| common.contains(&dated.valid_from));
+
+        let mut priorities = Vec::from_iter(later.map(|dated| dated.priority));
+        priorities.extend(self.priority_in(common.start));
+        priorities
+    }
+}
+
+/// A shared PPA that is about to be added.
+pub struct Newcomer<'a> {
+    /// Its id.
+    pub id: &'a str,
+    /// The asset whose surplus it shares.
+    pub seller: &'a str,
+    /// How it gets its part.
+    pub sharing: Sharing,
+    /// When it runs.
+    pub epochs: Range<u64>,
+}
+
+/// A newcomer that fits its seller's pool.
+pub struct Admission<'a> {
+    newcomer: Newcomer<'a>,
+    /// `None` if the seller has never had a shared PPA.
+    pub priority: Option<i64>,
+    /// The others of the pool while it runs.
+    members: Vec<Member>,
+}
+
+impl<'a> Newcomer<'a> {
+    /// `known` includes all PPAs of its seller. The requests that are `waiting` count too, because they
+    /// would otherwise be refused when they are approved, or before rules 6 break the pool.
+    pub fn admit(
+        self,
+        known: &[Ppa],
+        waiting: &[Waiting],
+        calendar: &Calendar,
+    ) -> Result<Admission<'a>, Failure> {
+        let mut members = Vec::from_iter(known.iter().filter_map(|ppa| Member::of_ppa(ppa, self.seller)));
+        for request in waiting {
+            // A deferred request is a PPA already.
+            if !known.iter().any(|ppa| ppa.id() == request.request.subject) {
+                members.extend(Member::of_request(request, self.seller, calendar.next()));
+            }
+        }
+
+        // Even if it overlaps none, a later PPA may overlap both it and those, and then needs them to have
+        // one priority.
+        let newest_priority = members
+            .last()
+            .and_then(|member| member.priority_in(self.epochs.start));
+        members.retain(|member| !member.epochs_in(&self.epochs).is_empty());
+
+        self.refuse_mix(&members)?;
+        self.refuse_excess(&members, calendar)?;
+        Ok(Admission {
+            priority: self.common_priority(&members)?.or(newest_priority),
+            newcomer: self,
+            members,
+        })
+    }
+
+    fn common_priority(&self, members: &[Member]) -> Result<Option<i64>, Failure> {
+        let priorities = BTreeSet::from_iter(
+            members
+                .iter()
+                .flat_map(|member| member.priorities_in(&self.epochs)),
+        );
+        if priorities.len() > 1 {
+            return Err(refusal(
+                format!(
+                    "{} has no single pool to join, because the priorities of {} differ or change while this PPA runs. Choose dates in \
+                     which they have one priority, or end them and add them again",
+                    quoted(self.seller),
+                    ids(members)
+                ),
+                members,
+            ));
+        }
+        Ok(priorities.first().copied())
+    }
+
+    fn refuse_mix(&self, members: &[Member]) -> Result<(), Failure> {
+        let is_fixed = self.sharing != Sharing::ByNeed;
+        let differs = |member: &&Member| member.sharing.millionths().is_some() != is_fixed;
+        let others = Vec::from_iter(members.iter().filter(differs));
+        if others.is_empty() {
+            return Ok(());
+        }
+
+        let (kind, remedy) = if is_fixed {
+            ("by need", "Leave out --share")
+        } else {
+            ("by fixed shares", "Add --share")
+        };
+        let reason = format!(
+            "{} shares {kind} under {}, so this PPA would form a second pool, which gets only the rest. {remedy}, or end those first",
+            quoted(self.seller),
+            ids(others.iter().copied())
+        );
+        Err(refusal(reason, others))
+    }
+
+    /// The rules would scale all shares down, so that nobody got the agreed one.
+    fn refuse_excess(&self, members: &[Member], calendar: &Calendar) -> Result<(), Failure> {
+        let Some(own) = self.sharing.millionths() else {
+            return Ok(());
+        };
+
+        // The sum rises only when a PPA starts.
+        let starts = members.iter().map(|member| member.epochs_in(&self.epochs).start);
+        for epoch in BTreeSet::from_iter(starts) {
+            let running = members.iter().filter(|member| member.lifetime.contains(&epoch));
+            let shares = running.clone().filter_map(|member| member.sharing.millionths());
+            let taken: u64 = shares.map(u64::from).sum();
+
+            if taken + u64::from(own) > u64::from(WHOLE_SHARE) {
+                let reason = format!(
+                    "from {}, the shares of {} would add up to {}, with {} under {}; expected at most 100 %. Lower --share, or end one \
+                     of those first",
+                    calendar.show(epoch),
+                    quoted(self.seller),
+                    percent(taken + u64::from(own)),
+                    percent(taken),
+                    ids(running.clone())
+                );
+                return Err(refusal(reason, running));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Admission<'_> {
+    /// Says what the newcomer means for the others of its pool.
+    pub fn describe_effect(&self) {
+        if self.members.is_empty() {
+            return;
+        }
+
+        let effect = match self.newcomer.sharing {
+            Sharing::Fixed { .. } => "The others keep their shares.",
+            Sharing::ByNeed => "That reduces what the others get whenever the surplus isn't enough for all.",
+        };
+        say(&format!(
+            "{} is in a pool with {}. {effect}",
+            quoted(self.newcomer.id),
+            ids(&self.members)
+        ));
+    }
+
+    /// Says whether the other buyers have a say in a proposal. For any other request, the node names those
+    /// who must sign.
+    pub fn describe_approvals(&self, session: &Session<'_>) {
+        if self.members.iter().all(|member| session.operates(&member.buyer)) {
+            return;
+        }
+
+        // The past needs all counterparties, and the future no member of the pool (docs/internals/rules.md,
+        // "The past" and "The future").
+        if self.newcomer.epochs.start < session.calendar.next() {
+            say(&format!(
+                "It begins in the past, so once its buyer has approved it, the seller and the other buyers must approve it too. `{}` then shows it to them.",
+                printed("pending")
+            ));
+        } else {
+            say("Their buyers don't have to approve it.");
+        }
+    }
+}
+
+fn ids<'a>(members: impl IntoIterator<Item = &'a Member>) -> String {
+    listed_ids(members.into_iter().map(|member| member.id.as_str()))
+}
+
+/// Adds how to get rid of those members in the way that can't be ended, since they don't exist yet.
+fn refusal<'a>(mut reason: String, in_the_way: impl IntoIterator<Item = &'a Member>) -> Failure {
+    let waiting = Vec::from_iter(in_the_way.into_iter().filter(|member| member.is_waiting));
+    if !waiting.is_empty() {
+        reason += &format!(
+            ". Adding {} still waits for approval. To withdraw such a request, run `{call_access}` with \
+             the digest that `{ppa_list}` shows",
+            ids(waiting),
+            call_access = printed("call access.withdraw digest=DIGEST"),
+            ppa_list = printed("ppa list")
+        );
+    }
+    Failure::Refused(reason)
+}
+
+fn is_shared_sale(ppa: &Ppa, seller: &str) -> bool {
+    let fields = &ppa.current.fields;
+    fields.asset == seller && ppa.roles()[0] == seller && Sharing::of(ppa).is_some()
+}
+
+fn fixed_share(ppa: &Ppa) -> Option<u32> {
+    Sharing::of(ppa)?.millionths()
+}
+
+fn percent(millionths: u64) -> String {
+    short_decimal(millionths, 4, 0) + " %"
+}
+
+/// Whether two sales are in one pool in this epoch, if both run then.
+pub fn are_pooled(one: &Ppa, other: &Ppa, epoch: u64) -> bool {
+    let [seller, _] = one.roles();
+    is_shared_sale(one, seller)
+        && is_shared_sale(other, seller)
+        && one.priority_in(epoch) == other.priority_in(epoch)
+        && fixed_share(one).is_some() == fixed_share(other).is_some()
+}
+
+/// A sentence for each pool that one seller's sales form in this epoch.
+pub fn describe_all(sales: &[&Ppa], epoch: u64) -> Vec<String> {
+    let mut pools = Vec::<Vec<&Ppa>>::new();
+    for sale in sales {
+        if !is_shared_sale(sale, sale.roles()[0]) || !sale.overlaps(&(epoch..u64::MAX)) {
+            continue;
+        }
+        match pools.iter_mut().find(|pool| are_pooled(pool[0], sale, epoch)) {
+            Some(pool) => pool.push(sale),
+            None => pools.push(vec![sale]),
+        }
+    }
+
+    pools.retain(|pool| pool.len() > 1);
+    let describe = |pool: &Vec<&Ppa>| {
+        let how = match fixed_share(pool[0]) {
+            Some(_) => "by fixed shares",
+            None => "in proportion to the buyers' needs",
+        };
+        format!(
+            "{} has a pool, which divides its surplus {how}: {}.",
+            quoted(pool[0].roles()[0]),
+            listed(pool)
+        )
+    };
+    pools.iter().map(describe).collect()
+}

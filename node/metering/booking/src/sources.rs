@@ -1,0 +1,36 @@
+//! Reads an import's files again, for one range of epochs after the other.
+
+use std::ops::RangeInclusive;
+
+use causes::Failure;
+use import::{Files, Overruled, Window};
+use meters::{Clock, Layout};
+
+use crate::reading::read;
+use crate::wording;
+
+/// The files of one command, and how they are read.
+pub struct Sources<'a> {
+    /// Their paths, and the rules for merging them.
+    pub files: Files<'a>,
+    /// One for each path.
+    pub layouts: &'a [Layout],
+    /// The clock by which messages name times.
+    pub clock: Clock,
+    /// Whether two files may have values of the same meter and epoch.
+    pub may_overlap: bool,
+}
+
+impl Sources<'_> {
+    /// The values of these epochs.
+    pub fn load(&self, epochs: &RangeInclusive<u64>, overruled: &mut Overruled) -> Result<Window, Failure> {
+        let paths = self.files.paths;
+        let mut window = self
+            .files
+            .load(epochs, |file, sink| read(&paths[file], &self.layouts[file], sink))?;
+
+        let merged = self.files.merge(&mut window, overruled);
+        merged.map_err(|namesakes| wording::namesakes(&namesakes, &self.clock))?;
+        Ok(window)
+    }
+}

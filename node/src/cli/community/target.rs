@@ -1,0 +1,56 @@
+//! The options that all subcommands have.
+
+use std::path::Path;
+use std::time::Duration;
+
+use calls::{refusals, rules, totals};
+use causes::Failure;
+use clap::Args;
+use ledger::Role;
+use operation::session::{Session, ids};
+use protocol::request::cluster;
+use study::Operation;
+
+use crate::cli::support::client::Connection;
+
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+// This has no doc comment, because clap would use it as the command's help.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct Target {
+    /// The variant of the file to operate; by default `variant` in its `[operation]`, or else none.
+    #[arg(long, value_name = "NAME")]
+    variant: Option<String>,
+    #[command(flatten)]
+    pub(super) connection: Connection,
+}
+
+impl Target {
+    /// `role` is the one that the command needs in the community.
+    pub(super) async fn open(&self, file: &Path, role: Role) -> Result<Session, Failure> {
+        let operation = Operation::read(file, self.variant.as_deref())?;
+        let ids = ids(&operation)?;
+        let scope = match role {
+            Role::Metering => format!("{}meter/", ids.scope()),
+            _ => ids.scope().to_string(),
+        };
+        refusals::needs(role, Some(&scope));
+
+        let client = self.connection.connect(TIMEOUT).await?;
+        totals::check_quarter_hours(&client).await?;
+        let status = client.fetch(0, &cluster::Status::new()).await?;
+        let in_force = status.rules_in_force();
+        if in_force < 3 {
+            let remedy = rules::hint(&status.rules);
+            return Err(Failure::Refused(format!(
+                "a community needs rules 3, but this cluster uses rules {in_force}.{remedy}"
+            )));
+        }
+        Ok(Session {
+            operation,
+            ids,
+            client,
+            file: file.to_owned(),
+        })
+    }
+}

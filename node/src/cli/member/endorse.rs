@@ -1,0 +1,58 @@
+//! `gridseal member endorse`: an admin signs the sets of voters that a verifier can't link to the genesis.
+
+use admin::members::endorsement::unlinked;
+use admin::signing;
+use causes::Failure;
+use config::identity::key_x;
+use gridseal_client::Client;
+use protocol::response::node::cluster::Unlinked;
+use serde_json::json;
+use terminal::outln;
+
+use crate::cli::support::admin_options::AdminOptions;
+use crate::cli::support::client;
+
+pub(super) async fn run(client: &Client, options: &AdminOptions) -> Result<(), Failure> {
+    let node_count = options.node_count()?;
+    let Unlinked { voters: sets, admins } = unlinked(client, node_count).await?;
+    for voters in &sets {
+        let voters = voters.clone();
+        let admins = admins.clone();
+        signing::submit(
+            client,
+            &options.data(),
+            ledger::Action::Endorse { voters, admins },
+        )
+        .await?;
+    }
+    let left = if sets.is_empty() {
+        0
+    } else {
+        unlinked(client, node_count).await?.voters.len()
+    };
+    if options.json {
+        return client::print(
+            &json!({"endorsed": sets, "admins": admins, "unlinked": left}),
+            false,
+        );
+    }
+    for voters in &sets {
+        outln!("endorsed these voters:");
+        for voter in voters {
+            outln!(
+                "  node {}  {}",
+                voter.node,
+                voter.key.as_ref().map_or("revoked".to_owned(), key_x)
+            );
+        }
+    }
+    if !sets.is_empty() {
+        outln!("and these admins:");
+        admins.iter().for_each(|key| outln!("  {}", key_x(key)));
+    }
+    match left {
+        0 => outln!("all voters and admins are linked to the genesis"),
+        _ => outln!("{left} set(s) are not linked yet: more admins must run the same command"),
+    }
+    Ok(())
+}

@@ -1,0 +1,24 @@
+//! Connects to a cluster that can take quarter-hour totals, for `import` and `study --certify`.
+
+use std::time::Duration;
+
+use admin::reachability;
+use calls::totals::check_quarter_hours;
+use causes::Failure;
+use gridseal_client::Client;
+
+use super::client;
+
+/// How long to wait for an answer.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A client of a cluster whose epochs are quarter-hours.
+pub(in crate::cli) async fn connect(
+    nodes: Vec<String>,
+    credentials: &client::Credentials,
+) -> Result<Client, Failure> {
+    reachability::check_listening(&nodes).await?;
+    let client = credentials.client(nodes, TIMEOUT)?;
+    check_quarter_hours(&client).await?;
+    Ok(client)
+}

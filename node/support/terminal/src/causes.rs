@@ -1,0 +1,127 @@
+//! Prints the causes for which a command stops, and reads the option that accepts them.
+
+use std::collections::BTreeSet;
+
+use causes::{Failure, Report, complete};
+use clap::builder::PossibleValuesParser;
+
+use crate::text;
+
+/// The maximum number of causes of one name that are printed. `--json` has all.
+const MAX_PER_NAME: usize = 10;
+
+/// The parser of a command's `--accept`, given the names of each type of cause that it can meet.
+pub fn names(lists: &[&[&'static str]]) -> PossibleValuesParser {
+    PossibleValuesParser::new(BTreeSet::from_iter(lists.concat()))
+}
+
+/// Prints the open causes with their remedies, and returns the command's failure. `consequence` says what
+/// the command has left undone, such as "nothing was written".
+pub fn stop(consequence: &str, open: &[Report]) -> Failure {
+    print(open);
+
+    let options = names_of(open).into_iter().map(|name| format!("--accept {name}"));
+    Failure::Refused(format!(
+        "{consequence}. Remedy what is named above, and repeat the command. If it is intended, add {}",
+        Vec::from_iter(options).join(" ")
+    ))
+}
+
+/// Prints causes with their remedies to standard error.
+pub fn print(reports: &[Report]) {
+    for line in lines(reports) {
+        text::note(&line);
+    }
+}
+
+/// Repeats the causes that the user has accepted, on standard error.
+pub fn note_accepted(reports: &[Report]) {
+    for report in reports {
+        text::note(&format!("accepted {}: {}.", report.name, message_of(report)));
+    }
+}
+
+/// Prints the causes to standard output, for `--json`.
+pub fn print_json(reports: &[Report]) {
+    crate::outln!("{:#}", serde_json::json!({ "causes": reports }));
+}
+
+fn message_of(report: &Report) -> String {
+    complete(&report.message, &report.mentions)
+}
+
+/// Each name once, in the order of its first cause.
+fn names_of(reports: &[Report]) -> Vec<&str> {
+    let mut names = Vec::new();
+    for report in reports {
+        if !names.contains(&report.name.as_str()) {
+            names.push(report.name.as_str());
+        }
+    }
+    names
+}
+
+/// The causes, grouped by name. Neighbours that have the same remedies share them.
+fn lines(reports: &[Report]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for name in names_of(reports) {
+        let all = Vec::from_iter(reports.iter().filter(|report| report.name == name));
+        let shown = &all[..all.len().min(MAX_PER_NAME)];
+
+        for alike in shown.chunk_by(|one, next| one.remedies == next.remedies) {
+            lines.extend(
+                alike
+                    .iter()
+                    .map(|report| format!("{name}: {}.", message_of(report))),
+            );
+            for remedy in &alike[0].remedies {
+                let mark = if remedy.commands.is_empty() { '.' } else { ':' };
+                lines.push(format!("  {}{mark}", complete(&remedy.advice, &remedy.mentions)));
+                lines.extend(
+                    remedy
+                        .commands
+                        .iter()
+                        .map(|command| format!("    {}", command.printed())),
+                );
+            }
+        }
+        if all.len() > shown.len() {
+            lines.push(format!(
+                "{name}: {} more, which --json lists.",
+                all.len() - shown.len()
+            ));
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use ::causes::{Command, Remedy};
+
+    use super::*;
+
+    #[test]
+    fn causes_of_one_name_stand_together_and_share_their_remedy() {
+        let report = |name: &str, message: &str| Report {
+            name: name.to_owned(),
+            facts: serde_json::Map::new(),
+            message: message.to_owned(),
+            mentions: Vec::new(),
+            remedies: vec![Remedy::new("Seal").run(Command::new("seal").option("under", name))],
+        };
+
+        assert_eq!(
+            lines(&[report("gap", "one"), report("cap", "two"), report("gap", "three")]),
+            [
+                "gap: one.",
+                "gap: three.",
+                "  Seal:",
+                "    gridseal seal --under gap",
+                "cap: two.",
+                "  Seal:",
+                "    gridseal seal --under cap",
+            ]
+        );
+    }
+}

@@ -1,0 +1,352 @@
+//! Prepares the files of a node that the admins of a jointly founded cluster have
+//! added.
+//!
+//! The fingerprint vouches for the genesis, and the genesis for the founders' keys. A card that is signed
+//! with such a key vouches for its node's certificate. Only those nodes are asked which keys are registered
+//! now, because anybody can make a card and serve the genesis.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use calls::leader;
+use causes::{Failure, at, printed};
+use config::identity::card::{SignedCard, cluster_file_head};
+use config::identity::{self, key_x};
+use futures::future::join_all;
+use gridseal_client::Client;
+use gridseal_client::address::is_dial_out;
+use ledger::{Genesis, NodeId, PublicKey};
+use protocol::request::cluster;
+use protocol::response::node::status::{Status, TimingSettings};
+use serde_json::json;
+use terminal::errln;
+
+use crate::member_files::{self, MemberFiles};
+use crate::{cards, cluster_file, fixed_settings, local_nodes, reachability};
+
+/// How long a call is retried.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The name under which the cards' certificates are trusted while joining.
+const TRUST_SOURCE: &str = "--join";
+
+/// A card and its file.
+type CardFile = (PathBuf, SignedCard);
+
+/// What a party has when it joins.
+pub struct Joining<'a> {
+    /// The files of the other members' cards, and perhaps of its own.
+    pub cards: &'a [PathBuf],
+    /// The cluster's fingerprint, in any number of groups.
+    pub fingerprint: &'a [String],
+    /// A file of further certificates to trust.
+    pub ca: Option<&'a Path>,
+    /// Its data directory.
+    pub data: &'a Path,
+    /// The cluster file to write or update.
+    pub cluster_file: &'a Path,
+}
+
+impl Joining<'_> {
+    /// Does nothing if the node has joined before. Nothing is written until all checks
+    /// have passed.
+    pub async fn run(&self) -> Result<(), Failure> {
+        let data = self.data;
+        let fingerprint = self.fingerprint()?;
+        if identity::genesis_path(data).exists() {
+            if identity::load_genesis(data)?.cluster().0 != fingerprint {
+                return Err(at(&identity::genesis_path(data))(
+                    "exists and has another fingerprint; check --fingerprint and --data",
+                ));
+            }
+            // A party may also have built the genesis as a customer, before it got a node.
+            if !local_nodes::ids(data).is_empty() {
+                return Ok(());
+            }
+        }
+        let key_path = cards::node_key(data)
+            .ok_or_else(|| at(data)(format!("has no node's key; first run `{}`", printed("keys card"))))?;
+        let (own, others) = self.read_cards(data, identity::public(&identity::read_key(&key_path)?))?;
+        if self.cluster_file.exists() {
+            // Cards without a certificate rely on the CA that this file names.
+            cluster_file::find(Some(self.cluster_file))?;
+        }
+        let reachable = reachable(&others)?;
+        let genesis = fetch_genesis(&reachable, fingerprint).await?;
+        let statuses = ask_founders(&reachable, &genesis).await?;
+        // From here on only the files count, so that the running node can stop trusting a removed member.
+        gridseal_client::trust(Path::new(TRUST_SOURCE), Vec::new()).map_err(Failure::Usage)?;
+        let mut members = BTreeMap::new();
+        for status in &statuses {
+            members = identify(status, &own, &others)?;
+        }
+        let Some(status) = statuses.first() else {
+            return Err(Failure::Unavailable(
+                "the cluster is electing a leader; try again".to_owned(),
+            ));
+        };
+        if identity::load_lineage(data, &genesis)?.number() != status.generation.number {
+            return Err(at(&identity::generation_path(data))(
+                "the cluster has been recovered, so copy this file from a member, and try again",
+            ));
+        }
+        let id = members
+            .iter()
+            .find(|(_, card)| ***card == own.1)
+            .map_or(0, |(id, _)| *id);
+        let mut files = files(self.cluster_file, &genesis, status, &members)?;
+        if let Some(ca) = self.ca {
+            files.trust(&String::from_utf8_lossy(&std::fs::read(ca).map_err(at(ca))?))?;
+        }
+        let listening = files.bind_own_node(id, &own.1)?;
+
+        files.write()?;
+        if let Some(notice) = listening {
+            errln!("{notice}");
+        }
+        if let Some(zone) = statuses.iter().find_map(|status| status.time_zone.as_deref()) {
+            identity::write_time_zone(data, zone)?;
+        }
+        if !identity::genesis_path(data).exists() {
+            identity::write_genesis(data, &genesis)?;
+        }
+        // The genesis of an upgraded cluster doesn't say that snapshots are certified.
+        if genesis.rules() < Some(ledger::checkpoint::RULES) && status.checkpoints.required {
+            let mark = identity::node_dir(data, id).join("certified-only");
+            identity::create_private_dir(&identity::node_dir(data, id))
+                .and_then(|()| member_files::replace(&mark, ""))
+                .map_err(at(&mark))?;
+        }
+        // This comes last, because it marks the node as one that has joined.
+        cards::number_key(data, &key_path, id)?;
+        for voter in status.voters.iter().filter(|voter| !members.contains_key(voter)) {
+            errln!(
+                "warning: you gave no card of node {voter}, so your commands won't contact it. Add it with: gridseal member add CARD --id {voter}"
+            );
+        }
+        errln!(
+            "This is node {id}. It votes once it has caught up, if the admins have promoted it. From now on, `gridseal node` starts it."
+        );
+        Ok(())
+    }
+
+    fn fingerprint(&self) -> Result<[u8; 32], Failure> {
+        let digits: String = self.fingerprint.concat().split_whitespace().collect();
+        let bytes = hex::decode(&digits).ok().and_then(|bytes| bytes.try_into().ok());
+        bytes.ok_or_else(|| {
+            Failure::Usage(format!(
+                "--fingerprint: expected 64 hexadecimal digits, as `{}` prints them, found {digits:?}",
+                printed("keys show")
+            ))
+        })
+    }
+
+    /// This node's card, which may be among those given, and the others.
+    fn read_cards(&self, data: &Path, key: PublicKey) -> Result<(CardFile, Vec<CardFile>), Failure> {
+        let read = |path: &PathBuf| Ok((path.clone(), cards::read(path)?));
+        let all: Vec<CardFile> = self.cards.iter().map(read).collect::<Result<_, Failure>>()?;
+        let is_own = |(_, signed): &CardFile| signed.card.node_key == key;
+        let (mut own, others): (Vec<_>, Vec<_>) = all.into_iter().partition(is_own);
+        let copy = cards::own_card_path(data);
+        if own.is_empty() && copy.exists() {
+            own.extend(Some(read(&copy)?).filter(is_own));
+        }
+        match own.pop() {
+            Some(_) if others.is_empty() => {
+                Err(Failure::Usage("--join needs the other members' cards".to_owned()))
+            }
+            Some(own) => {
+                cards::check_own_certificate(data, &own.1)?;
+                Ok((own, others))
+            }
+            None => Err(Failure::Usage("--join: include your own card".to_owned())),
+        }
+    }
+}
+
+/// The cards whose nodes can be asked.
+fn reachable(cards: &[CardFile]) -> Result<Vec<&SignedCard>, Failure> {
+    let signed = cards.iter().map(|(_, signed)| signed);
+    let reachable = Vec::from_iter(signed.filter(|signed| !is_dial_out(&signed.card.api)));
+    if reachable.is_empty() {
+        return Err(Failure::Usage(
+            "--join: the nodes of these cards only dial out; include the card of a node that accepts connections".to_owned(),
+        ));
+    }
+    Ok(reachable)
+}
+
+/// A client of these cards' nodes, which trusts no other card's certificate.
+async fn connect(cards: &[&SignedCard]) -> Result<Client, Failure> {
+    let certificates = cards
+        .iter()
+        .filter_map(|signed| Some(signed.certificate.as_ref()?.der().clone()));
+    gridseal_client::trust(Path::new(TRUST_SOURCE), certificates.collect()).map_err(Failure::Usage)?;
+    let nodes = Vec::from_iter(cards.iter().map(|signed| signed.card.api.clone()));
+    reachability::check_listening(&nodes).await?;
+    Ok(Client::new(nodes, TIMEOUT))
+}
+
+/// The genesis with this fingerprint, from any node that has it.
+async fn fetch_genesis(cards: &[&SignedCard], fingerprint: [u8; 32]) -> Result<Genesis, Failure> {
+    let client = connect(cards).await?;
+    let mut differs = false;
+    let mut errors = Vec::new();
+    for response in client.fetch_local_all(&cluster::Genesis::new()).await? {
+        let parse = |genesis| identity::parse_genesis(&json!(genesis).to_string());
+        match response.map_err(|error| error.to_string()).and_then(parse) {
+            Ok(genesis) if genesis.cluster().0 != fingerprint => differs = true,
+            Ok(genesis) if genesis.is_joint() => return Ok(genesis),
+            Ok(_) => {
+                return Err(Failure::Usage(
+                    "--join is only for a jointly founded cluster".to_owned(),
+                ));
+            }
+            Err(why) => errors.push(why),
+        }
+    }
+    // The nodes' own fingerprint isn't shown, because copying it from here would defeat the check.
+    Err(if differs {
+        Failure::Refused(
+            "the nodes of these cards belong to a cluster with another fingerprint; check --fingerprint and the cards with a member".to_owned(),
+        )
+    } else {
+        Failure::Unavailable(format!(
+            "no node sent its genesis: {}",
+            terminal::printable(&errors.join("; "))
+        ))
+    })
+}
+
+/// The up-to-date statuses of the nodes whose cards are signed with a founder's key.
+async fn ask_founders(cards: &[&SignedCard], genesis: &Genesis) -> Result<Vec<Status>, Failure> {
+    let is_founders = |signed: &&SignedCard| {
+        genesis.admins.contains(&signed.card.admin_key)
+            || genesis.nodes.iter().any(|(_, key)| *key == signed.card.node_key)
+    };
+    let founders = Vec::from_iter(cards.iter().copied().filter(is_founders));
+    if founders.is_empty() {
+        return Err(Failure::Refused(
+            "none of these cards is signed with a key of the genesis, so the fingerprint doesn't vouch for them; include a founder's card \
+             whose node accepts connections"
+                .to_owned(),
+        ));
+    }
+    let client = connect(&founders).await?;
+    leader::wait_within(&client, TIMEOUT).await?;
+    let views = Vec::from_iter(leader::views(&client).await?.into_iter().flatten());
+    let confirmed = join_all(
+        views
+            .iter()
+            .map(|view| leader::confirm(&client, view.position, &view.status)),
+    )
+    .await;
+    let statuses = Vec::from_iter(confirmed.into_iter().flatten().map(|view| view.status));
+    if statuses.is_empty() {
+        Err(Failure::Unavailable(
+            "no founder's node among these cards has a leader; check that its node runs and is still a member, and try again".to_owned(),
+        ))
+    } else {
+        Ok(statuses)
+    }
+}
+
+/// All cards by their nodes' ids, if a node confirms every one of them.
+fn identify<'a>(
+    status: &Status,
+    own: &'a CardFile,
+    others: &'a [CardFile],
+) -> Result<BTreeMap<NodeId, &'a SignedCard>, Failure> {
+    let mut members = BTreeMap::new();
+    for (path, signed) in others.iter().chain([own]) {
+        let card = &signed.card;
+        let key = key_x(&signed.card.node_key);
+        let refuse = |why: &str| Failure::Refused(format!("{}: {why}", path.display()));
+        let Some(member) = status.members.iter().find(|member| member.key == key) else {
+            let why = if *signed == own.1 {
+                &format!(
+                    "your node is not a member. A majority of the admins must first run `{}` with this card. A node that \
+                     was removed needs a new card from a new directory",
+                    printed("member add")
+                )
+            } else {
+                "its node key is not registered, so the node was removed, has a new key, or never joined. Leave the card out, or get \
+                     its party's current one"
+            };
+            return Err(refuse(why));
+        };
+        if let Some(peer) = member.peer.as_ref().filter(|peer| **peer != card.peer) {
+            return Err(refuse(&format!(
+                "node {} is registered at {}, and not at the card's {}; use its current card",
+                member.node,
+                terminal::printable(peer),
+                terminal::printable(&card.peer)
+            )));
+        }
+        if members
+            .insert(member.node, signed)
+            .is_some_and(|other| other != signed)
+        {
+            return Err(refuse(&format!(
+                "there is another card of node {}; give only the current one",
+                member.node
+            )));
+        }
+    }
+    Ok(members)
+}
+
+fn files(
+    path: &Path,
+    genesis: &Genesis,
+    status: &Status,
+    members: &BTreeMap<NodeId, &SignedCard>,
+) -> Result<MemberFiles, Failure> {
+    let mut files = if path.exists() {
+        MemberFiles::read(path)?
+    } else {
+        MemberFiles::new(path, cluster_file_head(genesis.epoch_ms))
+    };
+    for (id, signed) in members {
+        if path.exists() && files.has_newer_card(*id, signed)? {
+            return Err(at(path)(format!(
+                "has a newer card of node {id} than the one given; use its party's current card"
+            )));
+        }
+        let founder = genesis.nodes.iter().find(|(founder, _)| founder == id);
+        let mut options = String::new();
+        if founder.is_none() {
+            options += "genesis = false\n";
+        }
+        // Until it has the log, the node knows only the keys of the genesis.
+        if founder.is_none_or(|(_, key)| *key != signed.card.node_key) {
+            options += &format!("public_key = \"{}\"\n", key_x(&signed.card.node_key));
+        }
+        files.put(*id, signed, &options)?;
+    }
+    let cluster = files.cluster()?;
+    let has_stranger = cluster
+        .nodes
+        .iter()
+        .any(|node| status.member(node.id).is_none() && !status.former_members.contains(&node.id));
+    if has_stranger || fixed_settings::contradiction(&cluster, genesis).is_some() {
+        return Err(at(path)(
+            "exists and describes another cluster; move it away, or name a new file with --cluster",
+        ));
+    }
+    let own = TimingSettings {
+        heartbeat_ms: cluster.timing.heartbeat_ms,
+        election_min_ms: cluster.timing.election_min_ms,
+        election_max_ms: cluster.timing.election_max_ms,
+    };
+    let timing = status.timing;
+    if timing != own && !path.exists() {
+        files.append(&format!(
+            "\n# As on the other nodes.\n[timing]\nheartbeat_ms = {}\nelection_min_ms = {}\nelection_max_ms = {}\n",
+            timing.heartbeat_ms, timing.election_min_ms, timing.election_max_ms
+        ));
+        files.cluster()?;
+    }
+    Ok(files)
+}
