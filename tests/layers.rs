@@ -126,6 +126,70 @@ fn a_cycle_is_found_in_a_subfolder_and_through_a_re_export() {
     );
 }
 
+/// What two commands need belongs in `cli/support` or in a crate.
+#[test]
+fn no_command_imports_another() {
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("node/src");
+    let mut files = Vec::new();
+    list_sources(&src, &mut files);
+
+    let mut modules = BTreeMap::new();
+    for file in &files {
+        let name = file.strip_prefix(&src).expect("below src");
+        let text = fs::read_to_string(file).expect("a file").replace("r#break", "break");
+        modules.insert(module_path(name), Module::parse(&name.to_string_lossy(), &text));
+    }
+
+    let commands = command_modules(include_str!("../node/src/cli/mod.rs"));
+    assert!(commands.len() >= 20, "only {commands:?} were found");
+    let imports = imports_of_commands(&modules, &commands);
+    assert!(imports.is_empty(), "\n{}", imports.join("\n"));
+}
+
+#[test]
+fn an_import_of_a_command_is_found_also_in_shared_code() {
+    let root = "enum Command {\n    Bill(bill::Command),\n    Ppa(Box<ppa::Command>),\n}";
+    let files = [
+        ("cli/mod.rs", root),
+        ("cli/bill.rs", "use super::{ppa, support};"),
+        ("cli/ppa/mod.rs", "use self::add::Add;"),
+        ("cli/ppa/add.rs", "use crate::cli::ppa::Command;"),
+        ("cli/support.rs", "fn f() { super::bill::run() }"),
+    ];
+    let modules = files.map(|(file, text)| (module_path(Path::new(file)), Module::parse(file, text)));
+    assert_eq!(
+        imports_of_commands(&BTreeMap::from(modules), &command_modules(root)),
+        ["cli/bill.rs:1: bill uses ppa", "cli/support.rs:1: support uses bill"]
+    );
+}
+
+/// The modules that the variants of `enum Command` name in this text.
+fn command_modules(text: &str) -> BTreeSet<&str> {
+    let variant = Regex::new(r"(?m)^    [A-Z]\w*\((?:Box<)?(?:r#)?(\w+)::").expect("a valid pattern");
+    let found = variant.captures_iter(text).map(|found| found.extract());
+    found.map(|(_, [module])| module).collect()
+}
+
+/// The places where a command's module is used by anything but itself and `cli/mod.rs`.
+fn imports_of_commands(modules: &BTreeMap<ModulePath, Module>, commands: &BTreeSet<&str>) -> Vec<String> {
+    let mut imports = Vec::new();
+    for (from, module) in modules {
+        let [_, user, ..] = &from[..] else {
+            continue;
+        };
+
+        for (path, place) in &module.uses {
+            if let Some([_, used, ..]) = resolve(modules, from, path).as_deref()
+                && used != user
+                && commands.contains(used.as_str())
+            {
+                imports.push(format!("{place}: {user} uses {used}"));
+            }
+        }
+    }
+    imports
+}
+
 /// Checks every crate below `root`.
 fn problems(root: &Path) -> Vec<String> {
     let mut files = Vec::new();

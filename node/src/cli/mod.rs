@@ -1,4 +1,5 @@
-//! The `gridseal` command: one file or folder per subcommand, and shared code in `support`.
+//! The `gridseal` command: one file or folder per subcommand, with its arguments, wiring and wording. No
+//! command imports another: their shared options are in `support`, and their logic is in other crates.
 //!
 //! Data goes to standard output and everything else to standard error. An error is one line, and the exit
 //! code gives its kind (`--help` lists them). Subcommands reach a running cluster only over HTTP, like any

@@ -1,4 +1,4 @@
-//! Code shared by several subcommands.
+//! The options that several commands have, and their wiring.
 
 pub(super) mod admin_options;
 pub(super) mod bill_commands;

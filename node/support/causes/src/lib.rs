@@ -7,6 +7,8 @@
 //! Any other advice is a [`Message`], which has the [`Command`]s that it mentions beside its text. A program
 //! that [knows how it was called](set_caller) prints them so that they work when they are pasted.
 //!
+//! A command that stops returns a [`Failure`], whose kind is its exit code.
+//!
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
 mod accepted;

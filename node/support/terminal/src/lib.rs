@@ -1,5 +1,5 @@
 //! What the programs need of a terminal: printing that survives a closed pipe, wrapped help, escaped text,
-//! and progress.
+//! progress, and the causes for which a command stops.
 
 pub mod causes;
 mod escape;

@@ -7,6 +7,10 @@
 //! | [`recovery`] | plans a new generation, finds what it would give up, and replaces the disks |
 //! | [`founding`] | finds nodes that would found a second ledger |
 //! | [`member_files`] | edits the cluster file and its bundle of certificates |
+//! | [`members`] | joins a cluster, follows changes of its members, and sends orders to nodes |
+//! | [`certificates`] | decides which of one operator's nodes get a new certificate |
+//! | [`cluster_file`] | finds the cluster file that a command uses |
+//! | [`grants`] | finds the grants that a revoked key may have made |
 //!
 //! The other modules are what these share.
 //!
