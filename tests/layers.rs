@@ -136,7 +136,9 @@ fn no_command_imports_another() {
     let mut modules = BTreeMap::new();
     for file in &files {
         let name = file.strip_prefix(&src).expect("below src");
-        let text = fs::read_to_string(file).expect("a file").replace("r#break", "break");
+        let text = fs::read_to_string(file)
+            .expect("a file")
+            .replace("r#break", "break");
         modules.insert(module_path(name), Module::parse(&name.to_string_lossy(), &text));
     }
 
@@ -159,7 +161,10 @@ fn an_import_of_a_command_is_found_also_in_shared_code() {
     let modules = files.map(|(file, text)| (module_path(Path::new(file)), Module::parse(file, text)));
     assert_eq!(
         imports_of_commands(&BTreeMap::from(modules), &command_modules(root)),
-        ["cli/bill.rs:1: bill uses ppa", "cli/support.rs:1: support uses bill"]
+        [
+            "cli/bill.rs:1: bill uses ppa",
+            "cli/support.rs:1: support uses bill"
+        ]
     );
 }
 

@@ -1,7 +1,7 @@
 //! Ids and figures as users write them.
 
 use causes::Command;
-use formatting::{abridged_list, list};
+use formatting::{abridged_list, list, shell_word as quoted};
 use protocol::response::books::ppa::Ppa;
 
 /// The maximum number of PPAs that a sentence names.

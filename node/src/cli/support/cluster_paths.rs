@@ -11,7 +11,7 @@ use ledger::Genesis;
 
 use crate::cli::ClusterPaths;
 
-/// Like [`find`], for a command that works on a data directory.
+/// Like [`cluster_file::find`], for a command that works on a data directory.
 pub(in crate::cli) fn of(place: &ClusterPaths) -> Result<(Cluster, Option<PathBuf>), Failure> {
     find_with_data(path_of(place).as_deref(), &place.data)
 }

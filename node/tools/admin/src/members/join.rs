@@ -264,16 +264,17 @@ fn identify<'a>(
         let key = key_x(&signed.card.node_key);
         let refuse = |why: &str| Failure::Refused(format!("{}: {why}", path.display()));
         let Some(member) = status.members.iter().find(|member| member.key == key) else {
-            return Err(refuse(if *signed == own.1 {
-                &format!(
+            if *signed == own.1 {
+                return Err(refuse(&format!(
                     "your node is not a member. A majority of the admins must first run `{}` with this card. A node that \
                      was removed needs a new card from a new directory",
                     printed("member add")
-                )
-            } else {
+                )));
+            }
+            return Err(refuse(
                 "its node key is not registered, so the node was removed, has a new key, or never joined. Leave the card out, or get \
-                     its party's current one"
-            }));
+                     its party's current one",
+            ));
         };
         if let Some(peer) = member.peer.as_ref().filter(|peer| **peer != card.peer) {
             return Err(refuse(&format!(

@@ -39,7 +39,7 @@ mod tests {
         let problems = find(&statuses, &[], &[], &[]);
         let first = &problems[0];
         assert_eq!(first.node, 3);
-        assert!(matches!(first.failure, crate::Failure::Refused(_)));
+        assert!(matches!(first.failure, causes::Failure::Refused(_)));
         assert!(first.text.starts_with("Node 3 runs a release older than 0.12.0"));
         assert!(first.text.contains("install this release"));
     }
