@@ -25,7 +25,7 @@ use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
 use crate::faults::moments::Moments;
 use crate::faults::timeline::{self, EventKind};
-use crate::faults::{Fault, Plan};
+use crate::faults::{Ending, Fault, Plan, Step};
 use crate::harness::cluster::{self, ClusterSetup};
 use crate::harness::observer::Observer;
 use crate::harness::run::OutputArgs;
@@ -456,8 +456,8 @@ fn create_world(
 /// Returns the end of the last grace period, which every jump of a clock may postpone.
 fn last_seal_due_ms(scenario: &Scenario) -> u64 {
     let clock = &scenario.clock;
-    let jumps_ms = scenario.case.steps.iter().map(|(_, fault)| match fault.effect() {
-        Fault::Clock(_, ms) => ms.unsigned_abs(),
+    let jumps_ms = scenario.case.steps.iter().map(|(_, step)| match step.effect() {
+        Step::Inject(Fault::Clock { by_ms: ms, .. }) => ms.unsigned_abs(),
         _ => 0,
     });
     clock.start_ms(clock.epochs().end + scenario.grace_epochs) + jumps_ms.sum::<u64>()

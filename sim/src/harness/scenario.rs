@@ -24,7 +24,7 @@ use crate::clients::workload::roster::{self, Roster};
 use crate::clients::workload::{self, parties};
 use crate::env::clock::EPOCH_MS;
 use crate::env::world::{Setup, World};
-use crate::faults::{Fault, Plan, timeline};
+use crate::faults::{Fault, Order, Plan, Step, timeline};
 use crate::harness::cluster::{ClusterSetup, ClusterView, sound_gateways};
 use crate::harness::dishonest::Dishonest;
 use crate::harness::final_phase_faults::FinalPhaseFaults;
@@ -483,11 +483,15 @@ fn workload_options(
     setup: &ClusterSetup,
     roster: roster::Shared,
 ) -> workload::Options {
-    let keeps_clocks = |(_, fault): &(u64, Fault)| !matches!(fault.effect(), Fault::Clock(..));
+    let keeps_clocks = |(_, step): &(u64, Step)| !matches!(step.effect(), Step::Inject(Fault::Clock { .. }));
     let idle =
         plan.steps.iter().all(keeps_clocks) && Rng::fork(case.seed, "idle").chance(PerMillion::percent(20));
-    let keeps_voters =
-        |(_, order): &(u64, Fault)| matches!(order.effect(), Fault::Snapshot(_) | Fault::Transfer(_));
+    let keeps_voters = |(_, order): &(u64, Step)| {
+        matches!(
+            order.effect(),
+            Step::Order(Order::Snapshot { .. } | Order::Transfer { .. })
+        )
+    };
     let survives_power_loss = plan.at_risk().is_empty() && case.nodes >= 3;
 
     workload::Options {

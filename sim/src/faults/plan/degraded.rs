@@ -2,7 +2,7 @@
 
 use super::class::Injection;
 use super::{Plan, sites};
-use crate::faults::{Fault, LineProperty};
+use crate::faults::{Ending, Fault, LineProperty, Order};
 use crate::support::rng::PerMillion;
 
 /// The limits of a packet's size. A TLS handshake fits into both.
@@ -30,12 +30,25 @@ fn small_mtu(plan: &mut Plan, injection: Injection, end_ms: u64) {
 
     // The fault matters most on the leader.
     if rng.chance(PerMillion::percent(60)) {
-        plan.add(at.saturating_sub(500), Fault::Transfer(node));
+        plan.add(at.saturating_sub(500), Order::Transfer { node });
     }
 
     let bytes = *rng.pick(&MTU_BYTES);
-    plan.add(at, Fault::Line(node, LineProperty::Mtu, bytes));
-    plan.add(until, Fault::Line(node, LineProperty::Mtu, 0));
+    plan.add(
+        at,
+        Fault::Line {
+            node,
+            property: LineProperty::Mtu,
+            value: bytes,
+        },
+    );
+    plan.add(
+        until,
+        Ending::RestoreLine {
+            node,
+            property: LineProperty::Mtu,
+        },
+    );
 }
 
 /// Slows down the disks of some consecutive nodes. [`Plan::finish`] ends that.
@@ -44,6 +57,12 @@ fn lasting_slow_disks(plan: &mut Plan, injection: Injection, nodes: u64) {
     for offset in 0..rng.within(1..=nodes) {
         let slow_node = 1 + (node + offset) % nodes;
         let latency_ms = rng.within(400..=1_000);
-        plan.add(at, Fault::LateDisk(slow_node, latency_ms));
+        plan.add(
+            at,
+            Fault::LateDisk {
+                node: slow_node,
+                sync_ms: latency_ms,
+            },
+        );
     }
 }
