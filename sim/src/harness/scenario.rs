@@ -139,7 +139,10 @@ impl<'a> Run<'a> {
         let plan = case.plan();
         let roster = Roster::new(nodes, plan.orders().len());
         let mut observer = new_observer(case, &view, &roster);
-        let setup = ClusterSetup::new(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
+        let follower = case.follows.map(SealFollower::new);
+        let mut setup =
+            ClusterSetup::new(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
+        setup.seal_events = follower.as_ref().map(|follower| follower.events.clone());
         observer.correctable = CorrectableEpochs::new(setup.cluster.archive.archive_policy());
         let options = workload_options(case, &plan, &setup, Arc::clone(&roster));
 
@@ -218,7 +221,7 @@ impl<'a> Run<'a> {
             observer,
             rest,
             dishonest: Dishonest::new(case),
-            follower: case.follows.map(SealFollower::begin),
+            follower,
             case,
             trade,
             time_limit_ms,
