@@ -140,13 +140,10 @@ mod tests {
     fn each_fault_gets_the_first_step_that_ends_it() {
         let kill = Step::Inject(Fault::crash(1, None));
         let steps = [
-            (10, Step::Inject(Fault::Partition(Partition::Ring))),
+            (10, Step::from(Partition::Ring)),
             (20, kill.clone()),
             (25, Step::Inject(Fault::CornerLeader { lasts_ms: 500 })),
-            (
-                30,
-                Step::Inject(Fault::Partition(Partition::Cut { node: 1, other: 2 })),
-            ),
+            (30, Step::from(Partition::Cut { node: 1, other: 2 })),
             (40, Step::End(Ending::Heal)),
             (50, Step::End(Ending::Start { node: 1 })),
             (60, Step::End(Ending::Heal)),
@@ -157,13 +154,10 @@ mod tests {
         assert_eq!(
             Vec::from_iter(listed.map(|timed| (timed.length_ms(100), timed.step))),
             [
-                (Some(30), Step::Inject(Fault::Partition(Partition::Ring))),
+                (Some(30), Step::from(Partition::Ring)),
                 (Some(30), kill.clone()),
                 (Some(15), Step::Inject(Fault::CornerLeader { lasts_ms: 15 })),
-                (
-                    Some(10),
-                    Step::Inject(Fault::Partition(Partition::Cut { node: 1, other: 2 }))
-                ),
+                (Some(10), Step::from(Partition::Cut { node: 1, other: 2 })),
                 (None, Step::End(Ending::Heal)),
                 (Some(30), kill),
             ]

@@ -229,13 +229,7 @@ mod tests {
                 100,
             ),
             (line(LineProperty::Mtu), 100),
-            (
-                vec![Step::Inject(Fault::Partition(Partition::Cut {
-                    node: 1,
-                    other: 2,
-                }))],
-                100,
-            ),
+            (vec![Step::from(Partition::Cut { node: 1, other: 2 })], 100),
         ] {
             let begun = faults.iter().map(|fault| (10, EventKind::Step(fault.clone())));
             let events = begun.chain([(100, EventKind::Quiet)]);
@@ -256,10 +250,7 @@ mod tests {
             why: "",
         };
         let events = [
-            (
-                10,
-                EventKind::Step(Step::Inject(Fault::Partition(Partition::Ring))),
-            ),
+            (10, EventKind::Step(Step::from(Partition::Ring))),
             (20, EventKind::Step(Step::Inject(Fault::crash(1, None)))),
             (20, EventKind::Step(Step::Inject(Fault::crash(2, None)))),
             (

@@ -664,10 +664,7 @@ mod tests {
         let in_full = format!("title = '{UNTITLED}'\nrules = {NEWEST}\nsettings = 'default'\n{plain}");
         let case = RunSpec::parse("my.toml", plain).unwrap();
         assert_eq!(Ok(&case), RunSpec::parse("my.toml", &in_full).as_ref());
-        assert_eq!(
-            case.steps,
-            [(2_000, Step::Inject(Fault::Partition(Partition::around(3))))]
-        );
+        assert_eq!(case.steps, [(2_000, Step::from(Partition::around(3)))]);
         assert_eq!(RunSpec::parse("my.toml", &case.to_toml()), Ok(case));
     }
 

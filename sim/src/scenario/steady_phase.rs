@@ -79,18 +79,13 @@ impl RunSpec {
             }
 
             let is_kept = faulty.is_none_or(|node| step.nodes() == [node]);
-            let (Step::Inject(
-                Fault::Pause {
-                    lasts_ms: length_ms, ..
-                }
-                | Fault::UndiallableLeader { lasts_ms: length_ms },
-            )) = step
+            let Step::Inject(Fault::Pause { lasts_ms, .. } | Fault::UndiallableLeader { lasts_ms }) = step
             else {
                 continue;
             };
             // The generator ends a pause a millisecond early.
-            if is_kept && *at_ms + *length_ms + 1 >= from_ms {
-                *length_ms = from_ms + STEADY_MS - *at_ms;
+            if is_kept && *at_ms + *lasts_ms + 1 >= from_ms {
+                *lasts_ms = from_ms + STEADY_MS - *at_ms;
             }
         }
     }
@@ -98,10 +93,9 @@ impl RunSpec {
     /// Cuts some links, or puts a minority behind a tunnel, or does neither.
     fn draw_link_faults(&self, rng: &mut Rng, faulty: Option<u64>) -> Vec<Step> {
         if self.nodes >= 3 && rng.chance(CUTS_LINKS) {
-            let all = (1..=self.nodes).flat_map(|b| {
-                (1..b).map(move |a| Step::Inject(Fault::Partition(Partition::Cut { node: a, other: b })))
-            });
-            let mut cuts = Vec::from_iter(all);
+            let all =
+                (1..=self.nodes).flat_map(|other| (1..other).map(move |node| Partition::Cut { node, other }));
+            let mut cuts = Vec::from_iter(all.map(Step::from));
             rng.shuffle(&mut cuts);
             cuts.truncate(rng.within(1..=self.nodes - 1) as usize);
             return cuts;
@@ -159,10 +153,9 @@ impl RunSpec {
             let mut since_quick =
                 since_quick.take_while(|step| **step != Step::End(Ending::QuickDisk { node }));
             !since_quick.any(|step| match *step {
-                Step::Inject(Fault::LateDisk {
-                    node: slow,
-                    sync_ms: ms,
-                }) => slow == node && ms > MAX_SYNC_MS,
+                Step::Inject(Fault::LateDisk { node: slow, sync_ms }) => {
+                    slow == node && sync_ms > MAX_SYNC_MS
+                }
                 Step::Inject(Fault::HangDisk { node: hung }) => hung == node,
                 _ => false,
             })

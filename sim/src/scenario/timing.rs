@@ -280,7 +280,7 @@ mod tests {
 
     #[test]
     fn a_line_is_beyond_a_timing_whose_heartbeat_is_too_short() {
-        for (network, step, by, is_beyond) in [
+        for (network, fault, by, is_beyond) in [
             ("lan", "round-trip", "49ms", false),
             ("lan", "round-trip", "50ms", true),
             ("lan", "packet-loss", "1%", true),
@@ -288,7 +288,7 @@ mod tests {
             ("wan", "bandwidth", "2Mbit/s", false),
         ] {
             let keys =
-                format!("network = '{network}'\nfault = [{{ at = '1s', do = '{step}', by = '{by}' }}]");
+                format!("network = '{network}'\nfault = [{{ at = '1s', do = '{fault}', by = '{by}' }}]");
             assert_eq!(
                 parse(&keys).unwrap().lines_beyond_timing() > 0,
                 is_beyond,

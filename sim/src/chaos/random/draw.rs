@@ -69,11 +69,8 @@ impl Draw<'_> {
                 self.add_on_nodes(0, 4_000..=4_000, |node, _| Fault::FailSync { node })
             }
             FaultClass::Fsync => {
-                let by_ms = self.rng.within(20..=400);
-                self.add_on_nodes(0, 1_000..=6_000, |node, _| Fault::LateDisk {
-                    node,
-                    sync_ms: by_ms,
-                });
+                let sync_ms = self.rng.within(20..=400);
+                self.add_on_nodes(0, 1_000..=6_000, |node, _| Fault::LateDisk { node, sync_ms });
             }
             FaultClass::Fulldisk => self.add_on_nodes(5, 2_000..=8_000, |node, _| Fault::FullDisk { node }),
             FaultClass::Clock => {

@@ -63,8 +63,8 @@ impl DiskFaults {
         self.active.remove(&node);
 
         let strace = match *fault {
-            Step::Inject(Fault::LateDisk { sync_ms: ms, .. }) => {
-                Some(Strace::slow(&self.layout, node, pid, ms, 1).await?)
+            Step::Inject(Fault::LateDisk { sync_ms, .. }) => {
+                Some(Strace::slow(&self.layout, node, pid, sync_ms, 1).await?)
             }
             Step::Inject(Fault::SlowDisk { .. }) => {
                 Some(Strace::slow(&self.layout, node, pid, SLOW_SYNC_MS, 5).await?)

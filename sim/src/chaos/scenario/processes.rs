@@ -124,10 +124,12 @@ impl Processes {
             Step::Inject(Fault::Crash { node, loss, .. }) => self.take_down(node, loss.is_some()),
             Step::End(Ending::Start { node }) if self.is_running(node) => effect = Effect::Needless,
             Step::End(Ending::Start { node }) => self.start(node).await?,
-            Step::Inject(Fault::Pause { node, lasts_ms: ms }) => self.pause(node, now_ms.saturating_add(ms)),
-            Step::Inject(Fault::Clock { node, by_ms: ms }) => {
+            Step::Inject(Fault::Pause { node, lasts_ms }) => {
+                self.pause(node, now_ms.saturating_add(lasts_ms))
+            }
+            Step::Inject(Fault::Clock { node, by_ms }) => {
                 let offset_ms = self.clock_offsets_ms.entry(node).or_default();
-                *offset_ms += ms;
+                *offset_ms += by_ms;
                 self.nodes.set_clock(node, *offset_ms)?;
             }
             _ => return Ok(None),

@@ -167,8 +167,8 @@ impl Steps {
                     .cut(&Fault::IsolateLeader, &Partition::around(leader))
                     .await
             }
-            Step::Inject(Fault::Reset { node: a, other: b })
-                if !self.processes.is_running(a) || !self.processes.is_running(b) =>
+            Step::Inject(Fault::Reset { node, other })
+                if !self.processes.is_running(node) || !self.processes.is_running(other) =>
             {
                 Ok(Effect::Missed("the node was down"))
             }

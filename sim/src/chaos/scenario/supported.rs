@@ -61,7 +61,7 @@ fn check_overlaps(steps: &[(u64, Step)]) -> Result<(), String> {
     let mut in_force: Vec<(u64, &Step)> = Vec::new();
     for (at_ms, step) in steps {
         in_force.retain(|(since_ms, fault)| match (fault, fault.undone_by()) {
-            (Step::Inject(Fault::Pause { lasts_ms: ms, .. }), _) => *at_ms <= since_ms.saturating_add(*ms),
+            (Step::Inject(Fault::Pause { lasts_ms, .. }), _) => *at_ms <= since_ms.saturating_add(*lasts_ms),
             (_, Some(end)) => end != *step,
             (_, None) => since_ms == at_ms,
         });

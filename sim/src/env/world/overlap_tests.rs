@@ -15,7 +15,7 @@ use crate::env::network::Quality;
 use crate::faults::spans::Span;
 use crate::faults::syntax::{self, TimedStep, WrittenStep};
 use crate::faults::timeline::{self, EventKind};
-use crate::faults::{Ending, Fault, LineProperty, LinkKind, Partition, Plan, Step};
+use crate::faults::{Ending, Fault, LineProperty, Partition, Plan, Step};
 use crate::support::rng::PerMillion;
 use crate::support::trace::{self, Origin};
 
@@ -167,12 +167,12 @@ impl Effects {
                 Fault::Line { property, value, .. } => effects.add(Effect::Line(property), value),
                 Fault::TunnelMtu { .. } => effects.add(Effect::Tunnel, true),
                 Fault::SlowNode { .. } => effects.add(Effect::SlowNode, true),
-                Fault::Clock { by_ms: ms, .. } => effects.add(Effect::Clock, ms.cast_unsigned()),
+                Fault::Clock { by_ms, .. } => effects.add(Effect::Clock, by_ms.cast_unsigned()),
                 Fault::NewerBuild { .. } => effects.add(Effect::NewerBuild, true),
                 Fault::HangDisk { .. } => effects.add(Effect::HungDisk, true),
                 Fault::HangLeader { .. } => effects.add(Effect::StalledDisk, true),
                 Fault::SlowDisk { .. } => effects.add(Effect::SlowDisk, 200_u64),
-                Fault::LateDisk { sync_ms: ms, .. } => effects.add(Effect::SlowDisk, ms),
+                Fault::LateDisk { sync_ms, .. } => effects.add(Effect::SlowDisk, sync_ms),
                 Fault::FullDisk { .. } => effects.add(Effect::FullDisk, true),
                 _ => {}
             }

@@ -90,18 +90,16 @@ fn every_shape_of_partition_cuts_its_links_until_it_ends() {
 
 #[test]
 fn overlapping_cuts_end_independently() {
-    let (partition, one_way) = (
-        Step::Inject(Fault::Partition(Partition::around(1))),
-        Step::Inject(Fault::Partition(Partition::OneWay { from: 1, to: 2 })),
-    );
-    let other = Step::Inject(Fault::Partition(Partition::OneWay { from: 2, to: 3 }));
+    let partition = Partition::around(1);
+    let one_way = Partition::OneWay { from: 1, to: 2 };
+    let other = Partition::OneWay { from: 2, to: 3 };
     let mut world = world(vec![
-        (10, partition.clone()),
-        (20, one_way.clone()),
-        (20, other.clone()),
-        (30, one_way.undone_by().unwrap()),
-        (40, other.undone_by().unwrap()),
-        (50, partition.undone_by().unwrap()),
+        (10, partition.clone().into()),
+        (20, one_way.clone().into()),
+        (20, other.clone().into()),
+        (30, one_way.ends()),
+        (40, other.ends()),
+        (50, partition.ends()),
     ]);
     let mut cuts = Vec::new();
     for ms in [25, 35, 45, 55] {

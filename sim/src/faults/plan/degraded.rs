@@ -33,36 +33,25 @@ fn small_mtu(plan: &mut Plan, injection: Injection, end_ms: u64) {
         plan.add(at.saturating_sub(500), Order::Transfer { node });
     }
 
-    let bytes = *rng.pick(&MTU_BYTES);
+    let property = LineProperty::Mtu;
+    let value = *rng.pick(&MTU_BYTES);
     plan.add(
         at,
         Fault::Line {
             node,
-            property: LineProperty::Mtu,
-            value: bytes,
+            property,
+            value,
         },
     );
-    plan.add(
-        until,
-        Ending::RestoreLine {
-            node,
-            property: LineProperty::Mtu,
-        },
-    );
+    plan.add(until, Ending::RestoreLine { node, property });
 }
 
 /// Slows down the disks of some consecutive nodes. [`Plan::finish`] ends that.
 fn lasting_slow_disks(plan: &mut Plan, injection: Injection, nodes: u64) {
     let Injection { at, node, mut rng } = injection;
     for offset in 0..rng.within(1..=nodes) {
-        let slow_node = 1 + (node + offset) % nodes;
-        let latency_ms = rng.within(400..=1_000);
-        plan.add(
-            at,
-            Fault::LateDisk {
-                node: slow_node,
-                sync_ms: latency_ms,
-            },
-        );
+        let node = 1 + (node + offset) % nodes;
+        let sync_ms = rng.within(400..=1_000);
+        plan.add(at, Fault::LateDisk { node, sync_ms });
     }
 }

@@ -141,22 +141,13 @@ fn deaf_follower(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     }
 
     for other in (1..=bounds.nodes).filter(|other| *other != deaf) {
-        plan.add(
-            at,
-            Partition::OneWay {
-                from: other,
-                to: deaf,
-            },
-        );
+        let cut = Partition::OneWay {
+            from: other,
+            to: deaf,
+        };
+        plan.add(at, cut.clone());
         plan.add(purged, Order::Snapshot { node: other });
-        plan.add(
-            heals,
-            Partition::OneWay {
-                from: other,
-                to: deaf,
-            }
-            .ends(),
-        );
+        plan.add(heals, cut.ends());
     }
 
     // Sometimes the follower crashes while it installs that snapshot.
@@ -236,13 +227,8 @@ fn late_disks(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let recovers = bounds.draw_after(rng, at, 3_000..=15_000);
 
     for node in ids.into_iter().take(late_count as usize) {
-        plan.add(
-            at,
-            Fault::LateDisk {
-                node,
-                sync_ms: rng.within(latency_ms.clone()),
-            },
-        );
+        let sync_ms = rng.within(latency_ms.clone());
+        plan.add(at, Fault::LateDisk { node, sync_ms });
         plan.add(recovers, Ending::QuickDisk { node });
     }
 }

@@ -14,7 +14,7 @@ const FILE_LOSS_MS: u64 = 6_000;
 /// fault is active.
 pub(super) fn start_ms(plan: &Plan) -> u64 {
     let corners = plan.steps.iter().filter_map(|(at, step)| match step {
-        Step::Inject(Fault::CornerLeader { lasts_ms: ms }) => Some(at + ms),
+        Step::Inject(Fault::CornerLeader { lasts_ms }) => Some(at + lasts_ms),
         _ => None,
     });
     corners.max().unwrap_or(START_MS)

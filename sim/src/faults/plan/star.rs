@@ -34,7 +34,7 @@ pub(crate) fn draw(seed: u64, nodes: u64, end_ms: u64) -> Option<Plan> {
     // The homes refuse only their peers, because clients that wait for a home would hardly write.
     for &home in &homes {
         for peer in (1..=nodes).filter(|peer| *peer != home) {
-            plan.add(0, Fault::Refuse { from: peer, to: home });
+            refuse(&mut plan, peer, home);
         }
     }
 
@@ -82,6 +82,11 @@ pub(crate) fn draw(seed: u64, nodes: u64, end_ms: u64) -> Option<Plan> {
     Some(plan)
 }
 
+/// Makes one node refuse the connections from another for the whole run.
+fn refuse(plan: &mut Plan, from: u64, to: u64) {
+    plan.add(0, Fault::Refuse { from, to });
+}
+
 /// Adds or removes a home, or removes the server, with or without a replacement. The leader must refuse what
 /// would leave nobody to lead.
 fn change_voters(plan: &mut Plan, rng: &mut Rng, bounds: Bounds, server: u64, homes: &[u64]) {
@@ -95,48 +100,22 @@ fn change_voters(plan: &mut Plan, rng: &mut Rng, bounds: Bounds, server: u64, ho
 
     match rng.below(5) {
         0 => plan.add(first_at, Order::Remove { node: server }),
-        1 => plan.add(
-            first_at,
-            Order::Remove {
-                node: *rng.pick(homes),
-            },
-        ),
+        1 => {
+            let node = *rng.pick(homes);
+            plan.add(first_at, Order::Remove { node });
+        }
         2 => {
-            plan.add(
-                0,
-                Fault::Refuse {
-                    from: server,
-                    to: joiner,
-                },
-            );
+            refuse(plan, server, joiner);
             for &home in homes {
-                plan.add(
-                    0,
-                    Fault::Refuse {
-                        from: home,
-                        to: joiner,
-                    },
-                );
-                plan.add(
-                    0,
-                    Fault::Refuse {
-                        from: joiner,
-                        to: home,
-                    },
-                );
+                refuse(plan, home, joiner);
+                refuse(plan, joiner, home);
             }
             plan.add(first_at, Order::Join { node: joiner });
             plan.add(next_time(rng), Order::Promote { node: joiner });
         }
         _ => {
             for &home in homes {
-                plan.add(
-                    0,
-                    Fault::Refuse {
-                        from: joiner,
-                        to: home,
-                    },
-                );
+                refuse(plan, joiner, home);
             }
             plan.add(first_at, Order::Join { node: joiner });
             plan.add(next_time(rng), Order::Promote { node: joiner });

@@ -554,8 +554,7 @@ fn check_different(fields: &str, first: Target, second: Target) -> Result<(), St
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::faults::Partition;
-    use crate::faults::Plan;
+    use crate::faults::{Partition, Plan};
 
     fn step(text: &str) -> Result<Vec<(u64, Step)>, String> {
         let step = toml::from_str::<WrittenStep>(text).map_err(|e| e.to_string())?;
@@ -641,37 +640,28 @@ mod tests {
         };
 
         for (fields, faults) in [
-            (
-                "'cut'",
-                vec![Step::Inject(Fault::Partition(Partition::around(2)))],
-            ),
+            ("'cut'", vec![Step::from(Partition::around(2))]),
             ("'end-cut'", vec![Partition::around(2).ends()]),
             (
                 "'cut'\nother = 1",
-                vec![Step::Inject(Fault::Partition(Partition::Cut {
-                    node: 2,
-                    other: 1,
-                }))],
+                vec![Step::from(Partition::Cut { node: 2, other: 1 })],
             ),
             (
                 "'deaf'",
                 vec![
-                    Step::Inject(Fault::Partition(Partition::OneWay { from: 1, to: 2 })),
-                    Step::Inject(Fault::Partition(Partition::OneWay { from: 3, to: 2 })),
+                    Step::from(Partition::OneWay { from: 1, to: 2 }),
+                    Step::from(Partition::OneWay { from: 3, to: 2 }),
                 ],
             ),
             (
                 "'deaf'\nother = 3",
-                vec![Step::Inject(Fault::Partition(Partition::OneWay {
-                    from: 3,
-                    to: 2,
-                }))],
+                vec![Step::from(Partition::OneWay { from: 3, to: 2 })],
             ),
             (
                 "'mute'\nfor = '1s'",
                 vec![
-                    Step::Inject(Fault::Partition(Partition::OneWay { from: 2, to: 1 })),
-                    Step::Inject(Fault::Partition(Partition::OneWay { from: 2, to: 3 })),
+                    Step::from(Partition::OneWay { from: 2, to: 1 }),
+                    Step::from(Partition::OneWay { from: 2, to: 3 }),
                 ],
             ),
             (
@@ -771,10 +761,8 @@ mod tests {
         let others = [lasting(2_000, kill(3), 4_000), lasting(4_001, kill(3), 5_000)];
         assert_eq!(starts(&others), [4_000, 5_000]);
 
-        let (cut, ring) = (
-            Step::Inject(Fault::Partition(Partition::OneWay { from: 1, to: 2 })),
-            Step::Inject(Fault::Partition(Partition::Ring)),
-        );
+        let cut = Step::from(Partition::OneWay { from: 1, to: 2 });
+        let ring = Step::from(Partition::Ring);
         let cuts = [lasting(1, cut.clone(), 9), lasting(2, ring.clone(), 5)];
         let ends = |cut: &Step| cut.undone_by().unwrap();
         let expected = [
@@ -795,9 +783,9 @@ mod tests {
             let faults = step.read(founders, &BTreeSet::from_iter(joiners)).unwrap();
             assert_eq!(
                 faults[0].step,
-                Step::Inject(Fault::Partition(Partition::Split {
+                Step::from(Partition::Split {
                     side: [1, 2, 3].into()
-                }))
+                })
             );
         }
         for (founders, joiners) in [(3, vec![]), (2, vec![3])] {

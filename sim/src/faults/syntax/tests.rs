@@ -74,6 +74,7 @@ fn variants(source: &'static str, name: &str) -> BTreeSet<&'static str> {
 fn every_variant_is_read_from_a_scenario_and_written_back() {
     let mut all = examples();
     all.push(("heal", Partition::Ring.ends()));
+    all.push(("mtu", Step::line(1, LineProperty::Mtu, 0)));
     all.push((
         "rot",
         Step::from(Fault::Rot { node: Target::Leader }).planned(None),

@@ -216,46 +216,41 @@ impl Template {
             end_ms = end_ms.max(start_ms + self.degraded_ms());
         }
         let mut case = self.case.clone();
-        let mut faults = Vec::from_iter(
-            topology
-                .cuts()
-                .map(|(a, b)| Step::Inject(Fault::Partition(Partition::Cut { node: a, other: b }))),
-        );
-        faults.extend(
-            topology
-                .one_way()
-                .map(|(from, to)| Step::Inject(Fault::Partition(Partition::OneWay { from, to }))),
-        );
-        faults.extend(
-            topology
-                .refused
-                .iter()
-                .map(|&(from, to)| Step::Inject(Fault::Refuse { from, to })),
-        );
-        faults.extend(topology.fault.map(|(fault, node)| match fault {
-            NodeFault::Dead => Step::Inject(Fault::crash(node, None)),
-            NodeFault::Paused => Step::Inject(Fault::Pause {
+        let cuts = topology
+            .cuts()
+            .map(|(node, other)| Partition::Cut { node, other });
+        let one_way = topology
+            .one_way()
+            .map(|(from, to)| Partition::OneWay { from, to });
+        let refusals = topology
+            .refused
+            .iter()
+            .map(|&(from, to)| Fault::Refuse { from, to });
+        let of_node = topology.fault.map(|(fault, node)| match fault {
+            NodeFault::Dead => Fault::crash(node, None),
+            NodeFault::Paused => Fault::Pause {
                 node,
                 lasts_ms: end_ms - start_ms,
-            }),
-            NodeFault::Undiallable => Step::Inject(Fault::Undiallable { node }),
-            NodeFault::Hung => Step::Inject(Fault::HangDisk { node }),
-            NodeFault::Slow => Step::Inject(Fault::LateDisk {
+            },
+            NodeFault::Undiallable => Fault::Undiallable { node },
+            NodeFault::Hung => Fault::HangDisk { node },
+            NodeFault::Slow => Fault::LateDisk {
                 node,
                 sync_ms: MAX_SYNC_MS,
-            }),
-            NodeFault::Mtu => Step::Inject(Fault::Line {
+            },
+            NodeFault::Mtu => Fault::Line {
                 node,
                 property: LineProperty::Mtu,
                 value: MTU_BYTES,
-            }),
-        }));
-        case.steps = vec![(
-            start_ms / 2,
-            Step::Order(Order::Transfer {
-                node: topology.leader,
-            }),
-        )];
+            },
+        });
+        let partitions = cuts.chain(one_way).map(Fault::Partition);
+        let faults = Vec::from_iter(partitions.chain(refusals).chain(of_node).map(Step::Inject));
+
+        let transfer = Order::Transfer {
+            node: topology.leader,
+        };
+        case.steps = vec![(start_ms / 2, transfer.into())];
         case.steps
             .extend(faults.iter().map(|fault| (start_ms, fault.clone())));
         case.duration_ms = end_ms;

@@ -510,17 +510,17 @@ mod tests {
 
     #[test]
     fn faults_are_adapted_to_smaller_clusters() {
-        let mut partition = Step::Inject(Fault::Partition(Partition::Split { side: [1, 5].into() }));
+        let mut partition = Step::from(Partition::Split { side: [1, 5].into() });
         let none = BTreeSet::new();
         assert!(fit_to_cluster(&mut partition, 3, &none));
-        assert_eq!(partition, Step::Inject(Fault::Partition(Partition::around(1))));
+        assert_eq!(partition, Step::from(Partition::around(1)));
         assert!(!fit_to_cluster(
-            &mut Step::Inject(Fault::Partition(Partition::Split { side: [4, 5].into() })),
+            &mut Step::from(Partition::Split { side: [4, 5].into() }),
             3,
             &none
         ));
         assert!(!fit_to_cluster(
-            &mut Step::Inject(Fault::Partition(Partition::OneWay { from: 1, to: 4 })),
+            &mut Step::from(Partition::OneWay { from: 1, to: 4 }),
             3,
             &none
         ));

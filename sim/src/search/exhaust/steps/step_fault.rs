@@ -60,7 +60,7 @@ impl StepFault {
     fn faults(self, nodes: u64) -> Vec<Step> {
         let power_cut = |node| Step::Inject(Fault::power_cut(node, Loss::Everything));
         match self {
-            StepFault::CutOff(node) => vec![Step::Inject(Fault::Partition(Partition::around(node)))],
+            StepFault::CutOff(node) => vec![Step::from(Partition::around(node))],
             StepFault::PowerCut(node) => vec![power_cut(node)],
             StepFault::Blackout => (1..=nodes).map(power_cut).collect(),
         }
