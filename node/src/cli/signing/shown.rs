@@ -25,11 +25,14 @@ impl Proposal {
     /// Reads a contract of `contract.get` or `access.pending`.
     pub(super) fn read(shown: &Contract) -> Result<Proposal, Failure> {
         let read = terms(&shown.fields).zip(shown.offer.clone());
-        let proposal = read.map(|(terms, offer)| Proposal {
-            digest: terms.digest(offer.notice),
-            terms,
-            offer,
-            priority: shown.fields.priority,
+        let proposal = read.map(|(terms, offer)| {
+            let digest = terms.digest(offer.notice);
+            Proposal {
+                digest: offer.salt.map_or(digest, |salt| salt.alias(&digest)),
+                terms,
+                offer,
+                priority: shown.fields.priority,
+            }
         });
         let matching = proposal.filter(|proposal| proposal.offer.terms.0 == proposal.digest);
         matching.ok_or_else(|| mismatch(&format!("the terms of contract {:?}", shown.fields.id)))

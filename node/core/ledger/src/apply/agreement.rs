@@ -3,6 +3,7 @@
 
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
+use crate::crypto::salt::Salt;
 use crate::log::action::Action;
 use crate::log::envelope::Envelope;
 use crate::log::outcome::Outcome;
@@ -61,6 +62,13 @@ impl Ledger {
             open.insert(terms.id.clone(), now.plus(PENDING_MS));
         }
         Ok(outcome)
+    }
+
+    /// Under rules 6: the salt with which a confirmation can name a proposal's terms. Whoever must consent to
+    /// that confirmation sees it, and could guess the price from the plain digest.
+    pub fn proposal_salt(&self, id: &ContractId) -> Option<Salt> {
+        let agreement = self.access.agreement(id).filter(|_| self.has_rules_6())?;
+        Some(Salt::of_action(&agreement.proposal.signature))
     }
 
     /// Whether a contract is a proposal that can no longer be confirmed.
@@ -139,7 +147,9 @@ impl Ledger {
 
         let agreement = self.access.agreement(id);
         let notice = agreement.map_or(0, |agreement| agreement.notice);
-        if contract.terms.digest(notice) != *digest {
+        let stored = contract.terms.digest(notice);
+        let alias = self.proposal_salt(id).map(|salt| salt.alias(&stored));
+        if *digest != stored && Some(*digest) != alias {
             return Err(Refusal::TermsDiffer { contract: id.clone() });
         }
         if self.has_lapsed(id) {

@@ -59,7 +59,7 @@ impl BlockKey {
     }
 }
 
-/// The salt of a block's leaf or of a pending action. Written in lower-case hexadecimal.
+/// The salt of a block's leaf, of a pending action or of a proposal. Written in lower-case hexadecimal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Salt(pub [u8; 16]);
 
@@ -68,12 +68,12 @@ impl Salt {
         Salt(std::array::from_fn(|place| digest.0[place]))
     }
 
-    /// The salt of a pending action whose first envelope has this signature.
-    pub(crate) fn of_action(first: &Signature) -> Salt {
+    /// The salt of a proposal, or of a pending action, whose first envelope has this signature.
+    pub fn of_action(first: &Signature) -> Salt {
         Salt::of(digest_of("action-salt", |out| out.raw(&first.0)))
     }
 
-    /// The name that stands for the digest of a pending action with this salt.
+    /// The name that stands for the digest of a pending action, or of proposed terms, with this salt.
     pub fn alias(&self, action: &Digest) -> Digest {
         digest_of("alias", |out| {
             action.encode(out);

@@ -183,7 +183,7 @@ pub enum Action {
     /// Accepts a contract that the other side proposed.
     ConfirmContract {
         contract: ContractId,
-        /// The [`Terms::digest`] of the accepted terms.
+        /// The [`Terms::digest`] of the accepted terms, or under rules 6 its alias.
         terms: Digest,
     },
     /// Gives a key a role.

@@ -14,6 +14,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::crypto::merkle::{self, Frontier, Path};
+use ledger::crypto::salt::Salt;
 use ledger::log::block::Header;
 use ledger::log::generation::INDEX_GAP;
 use ledger::market::Fill;
@@ -346,11 +347,16 @@ fn check_agreement(contract: &ContractProof, cluster: ClusterId) -> Result<(), I
             confirmation.verify(cluster),
             "the confirmation's signature is invalid"
         );
-        let expected = Action::ConfirmContract {
+        let digest = stored.digest(*notice);
+        let alias = Salt::of_action(&proposal.signature).alias(&digest);
+        let expected = [digest, alias].map(|terms| Action::ConfirmContract {
             contract: stored.id.clone(),
-            terms: stored.digest(*notice),
-        };
-        require!(confirmation.action == expected, "other terms were confirmed");
+            terms,
+        });
+        require!(
+            expected.contains(&confirmation.action),
+            "other terms were confirmed"
+        );
     }
     Ok(())
 }

@@ -279,7 +279,8 @@ pub(crate) fn restrict(backend: &dyn Backend, envelope: &[u8], mut receipt: Rece
         }
         Outcome::Reading { meter, .. } => reader.reads(&ledger, Part::Values, meter),
         Outcome::Settled { .. } | Outcome::Totals { .. } => {
-            envelope.is_some_and(|envelope| reads_meters(&ledger, reader, &envelope.action))
+            let reads_values = |meter: &AssetId| reader.reads(&ledger, Part::Values, meter);
+            envelope.is_some_and(|envelope| ledger.all_meters(&envelope.action, reads_values))
         }
         // These have nothing of an asset but what the signer sent, or the parties that it has to ask.
         Outcome::Refused { .. }
@@ -303,22 +304,4 @@ pub(crate) fn restrict(backend: &dyn Backend, envelope: &[u8], mut receipt: Rece
         receipt.outcome = Outcome::Access { index };
     }
     receipt
-}
-
-/// Whether the reader may read the values of every meter that an action books.
-fn reads_meters(ledger: &Ledger, reader: Reader, action: &Action) -> bool {
-    let reads = |meter: &AssetId| reader.reads(ledger, Part::Values, meter);
-    match action {
-        Action::Settle { settlements }
-        | Action::SetTotals { totals: settlements }
-        | Action::SetMarkedTotals {
-            totals: settlements, ..
-        } => settlements.iter().all(|settlement| reads(&settlement.meter)),
-        Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
-            let roster = ledger.roster(&batch.roster);
-            let meter = |place: u32| roster?.get(place as usize);
-            batch.rows.iter().all(|row| meter(row.place).is_some_and(reads))
-        }
-        _ => false,
-    }
 }

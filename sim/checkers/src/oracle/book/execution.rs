@@ -37,7 +37,7 @@ impl Book {
             Action::Access(AccessChange::Revoke(grant)) => {
                 // A revocation takes the grant away at once. Only the end of its links is deferred.
                 if !allowed.brought_forward {
-                    self.execute(index, action, &allowed.author, applied)?;
+                    self.execute(index, action, &allowed.author, signature, applied)?;
                 }
                 self.end_links(grant, deferred_to, applied);
                 Ok(Answer::Done)
@@ -46,9 +46,9 @@ impl Book {
                 self.keeping_pools(action, |book| Ok(book.bring_contracts_forward(action)))
             }
             // Each item is checked at its turn.
-            Action::Batch { .. } => self.execute(index, action, &allowed.author, applied),
+            Action::Batch { .. } => self.execute(index, action, &allowed.author, signature, applied),
             _ => self.keeping_pools(action, |book| {
-                book.execute(index, action, &allowed.author, applied)
+                book.execute(index, action, &allowed.author, signature, applied)
             }),
         }
     }
@@ -122,6 +122,7 @@ impl Book {
         index: u64,
         action: &Action,
         signer: &Key,
+        signature: &[u8],
         applied: &mut Applied,
     ) -> Result<Answer, Refused> {
         match action {
@@ -136,9 +137,9 @@ impl Book {
                 priority,
                 notice,
             } => {
-                let valid_from = self
-                    .parties
-                    .propose(&mut self.oracle, signer, terms, *priority, *notice)?;
+                let valid_from =
+                    self.parties
+                        .propose(&mut self.oracle, signer, signature, terms, *priority, *notice)?;
                 Ok(Answer::From(valid_from))
             }
             Action::Confirm { contract, terms } => {
@@ -165,7 +166,7 @@ impl Book {
             Action::Endorse { voters, admins } => self.endorse(voters, admins, signer),
             Action::AdoptRules { rules } => self.adopt_rules(*rules),
 
-            Action::Batch { items } => self.execute_batch(index, items, signer, applied),
+            Action::Batch { items } => self.execute_batch(index, items, signer, signature, applied),
             Action::UpsertAsset {
                 asset,
                 kind,
@@ -210,11 +211,14 @@ impl Book {
         index: u64,
         items: &[Action],
         signer: &Key,
+        signature: &[u8],
         applied: &mut Applied,
     ) -> Result<Answer, Refused> {
         let mut draft = self.clone();
         for (position, item) in items.iter().enumerate() {
-            if let Err(code) = draft.keeping_pools(item, |book| book.execute(index, item, signer, applied)) {
+            if let Err(code) =
+                draft.keeping_pools(item, |book| book.execute(index, item, signer, signature, applied))
+            {
                 return Err(format!("{code} in item {position}"));
             }
         }

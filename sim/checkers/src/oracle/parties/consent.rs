@@ -225,7 +225,10 @@ impl View<'_> {
         let is_confirmable = is_proposed || self.parties.is_deferred(&confirmation, now_ms);
         refuse_if(!is_confirmable, "contract_status")?;
         let stored_terms = digest::terms(&contract.terms, self.notice(contract));
-        refuse_if(stored_terms != *terms, "terms_differ")?;
+        let salted = proposal.filter(|_| self.oracle.in_force >= Rules::Six);
+        let alias =
+            salted.map(|proposal| digest::digest("alias", &[&stored_terms[..], &proposal.salt].concat()));
+        refuse_if(stored_terms != *terms && alias != Some(*terms), "terms_differ")?;
         let can_lapse = is_proposed && self.oracle.in_force >= Rules::Three;
         let has_lapsed = proposal.is_some_and(|proposal| proposal.has_lapsed(now_ms));
         refuse_if(can_lapse && has_lapsed, "proposal_lapsed")?;

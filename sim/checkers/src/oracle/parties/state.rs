@@ -45,6 +45,8 @@ pub struct Parties {
 pub(super) struct Proposal {
     /// The notice period, in epochs.
     pub(super) notice: u64,
+    /// Under rules 6, a confirmation may name the alias of the terms with this salt.
+    pub(super) salt: Vec<u8>,
     /// Whether it named a `valid_from`.
     pub(super) dated: bool,
     /// The side for which it was proposed.
@@ -426,6 +428,7 @@ impl Parties {
         &mut self,
         oracle: &mut Oracle,
         signer: &Key,
+        signature: &[u8],
         terms: &Terms,
         priority: i64,
         notice: u64,
@@ -449,6 +452,7 @@ impl Parties {
         *oracle = draft;
         let proposal = Proposal {
             notice,
+            salt: digest::salt("action-salt", signature),
             offered_to: offered_to.clone(),
             proposed_by: *signer,
             confirmed_by: None,

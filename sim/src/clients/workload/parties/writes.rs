@@ -216,9 +216,11 @@ impl Client {
         };
 
         terms.valid_from = stored["valid_from"].as_u64().map(epoch);
+        // Under rules 6 the node shows an alias, and the plain digest confirms too.
+        let shown = stored["terms"].as_str().and_then(ledger::Digest::parse);
         let confirmation = Action::ConfirmContract {
             contract: terms.id.clone(),
-            terms: terms.digest(notice),
+            terms: shown.filter(|_| notice > 0).unwrap_or(terms.digest(notice)),
         };
         let mut directory = self.directory.borrow_mut();
         directory.contracts.push((terms.id, [party, other]));

@@ -51,20 +51,28 @@ impl Ledger {
             let holds = |role: &Role| self.access.holds(key, *role, meter);
             Role::READING_VALUES.iter().any(holds) || self.audits(key, meter)
         };
-        let reads_all = match action {
+        if self.all_meters(action, reads) {
+            Ok(())
+        } else {
+            Err(missing)
+        }
+    }
+
+    /// Whether the action has meter values, and all their meters pass the test.
+    pub fn all_meters(&self, action: &Action, passes: impl Fn(&AssetId) -> bool) -> bool {
+        match action {
             Action::Settle { settlements }
             | Action::SetTotals { totals: settlements }
             | Action::SetMarkedTotals {
                 totals: settlements, ..
-            } => settlements.iter().all(|settlement| reads(&settlement.meter)),
+            } => settlements.iter().all(|settlement| passes(&settlement.meter)),
             Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
-                self.meters_of(batch).all(reads)
+                self.meters_of(batch).all(passes)
             }
-            Action::UpdateReading { meter, .. } => reads(meter),
-            Action::AllowValues { allowances } => allowances.iter().all(|allowance| reads(&allowance.meter)),
+            Action::UpdateReading { meter, .. } => passes(meter),
+            Action::AllowValues { allowances } => allowances.iter().all(|allowance| passes(&allowance.meter)),
             _ => false,
-        };
-        if reads_all { Ok(()) } else { Err(missing) }
+        }
     }
 
     /// Checks the actions that pass the role check for any key, because they name no asset.

@@ -66,8 +66,12 @@ pub struct Contract {
 pub struct Offer {
     /// The notice period, in epochs.
     pub notice: u64,
-    /// The digest of the terms and the notice period, which a confirmation names.
+    /// What a confirmation names: the digest of the terms and the notice period, or with `salt` its alias.
     pub terms: Hex,
+    /// Under rules 6: the salt that leads to `terms` from that digest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>")]
+    pub salt: Option<ledger::crypto::salt::Salt>,
     /// The asset whose side must confirm the proposal.
     pub offered_to: String,
     /// Whether the proposal was confirmed. `status` stays `proposed` until the contract's first epoch.

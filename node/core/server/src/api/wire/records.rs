@@ -57,9 +57,12 @@ pub(crate) fn disclosed(ledger: &Ledger, contract: &contract::Contract) -> Contr
 
 pub(crate) fn offer(ledger: &Ledger, terms: &contract::Terms) -> Option<Offer> {
     let agreement = ledger.access().agreement(&terms.id)?;
+    let digest = terms.digest(agreement.notice);
+    let salt = ledger.proposal_salt(&terms.id);
     Some(Offer {
         notice: agreement.notice,
-        terms: Hex(terms.digest(agreement.notice)),
+        terms: Hex(salt.map_or(digest, |salt| salt.alias(&digest))),
+        salt,
         offered_to: agreement.offered_to.to_string(),
         confirmed: agreement.confirmation.is_some(),
         lapsed: ledger.has_lapsed(&terms.id),

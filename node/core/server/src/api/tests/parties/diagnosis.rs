@@ -192,6 +192,44 @@ fn a_backdated_rival_is_a_cause_only_once_the_buyer_has_signed_it() {
 }
 
 #[test]
+fn a_buyer_who_consents_to_a_rivals_confirmation_cannot_check_a_guess_of_its_price() {
+    let client = cluster(None);
+    let offered = terms("rival", SELLER, RIVAL, FUTURE + 1);
+    client.must(&Operator.key(), propose(offered.clone()));
+
+    let shown = client
+        .read_as(FarOperator, "contract.get", &json!({"contractId": "rival"}))
+        .body;
+    let confirm = |terms| Action::ConfirmContract {
+        contract: offered.id.clone(),
+        terms,
+    };
+    let confirmation = confirm(
+        shown["terms"]
+            .as_str()
+            .and_then(ledger::Digest::parse)
+            .expect("a digest"),
+    );
+    client.must(&FarOperator.key(), confirmation.clone());
+
+    let waiting = client.read_as(Counterparty, "access.pending", &json!({})).body;
+    let right_guess = confirm(offered.digest(shown["notice"].as_u64().expect("a notice")));
+    assert_eq!(waiting["actions"][0]["digest"], confirmation.digest().to_string());
+    assert_ne!(confirmation, right_guess);
+    assert!(
+        !waiting
+            .to_string()
+            .contains(shown["salt"].as_str().expect("a salt"))
+    );
+
+    client.must(&Counterparty.key(), confirmation);
+    let shown = client
+        .read_as(FarOperator, "contract.get", &json!({"contractId": "rival"}))
+        .body;
+    assert_eq!(shown["confirmed"], true);
+}
+
+#[test]
 fn what_waits_is_reported_to_every_key_if_it_reaches_the_period() {
     let client = cluster(None);
     for (from, is_reported) in [(FUTURE + 2, false), (FUTURE + 1, true)] {
