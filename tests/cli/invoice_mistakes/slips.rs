@@ -267,6 +267,24 @@ fn an_idle_customer_owes_the_fee_and_a_former_one_does_not() {
 }
 
 #[test]
+fn no_fee_is_due_for_an_idle_month_whose_ppa_was_ended_afterwards() {
+    let fixture = Fixture::with_months(2);
+    fixture.quietly(&bill_command(1, "jan"));
+    fixture.quietly(&invoice("jan", "ann", 1));
+    fixture.correct("ann", 2, 0);
+
+    // Nothing is delivered in February, so the end changes none of its seals.
+    fixture.says("ppa end ann --from 2021-02-01", 0, "");
+    fixture.seal(days(2));
+    fixture.quietly(&bill_command(2, "feb"));
+
+    let causes = fixture.stops(&invoice("feb", "ann", 2), &["fee-without-ppa"]);
+    assert_eq!(causes[0]["months"], json!(["2021-02"]));
+    fixture.quietly(&invoice("jan", "ben", 2));
+    assert_eq!(fixture.quietly(&invoice("feb", "ben", 3))["net"], "50.00");
+}
+
+#[test]
 fn a_former_tenants_correction_stops_the_invoice_and_the_remedy_keeps_it_apart() {
     let fixture = Fixture::with_months(2);
     fixture.quietly(&bill_command(1, "jan"));

@@ -6,6 +6,7 @@ use community::Month;
 use ledger::model::merit_order::Reason;
 use ledger::{AssetId, ContractId};
 
+use super::causes::{Epochs, IdleContract};
 use super::check::Invalid;
 use super::figures::Figures;
 use super::proof::{Proof, Sealed};
@@ -21,6 +22,7 @@ pub struct Account {
 /// What some seals show of contracts.
 #[derive(Default)]
 struct Traces<'a> {
+    epochs: BTreeSet<u64>,
     /// Those that were valid when an epoch was last sealed.
     listed: BTreeSet<&'a ContractId>,
     delivering: BTreeSet<&'a ContractId>,
@@ -30,6 +32,8 @@ struct Traces<'a> {
 
 impl<'a> Traces<'a> {
     fn add(&mut self, sealed: &'a Sealed) {
+        self.epochs.insert(sealed.seal.epoch.get());
+
         let contracts = sealed.seal.contracts.iter();
         let valid = contracts.filter(|served| served.reason != Some(Reason::Ended));
         let listed = BTreeSet::from_iter(valid.map(|served| &served.contract));
@@ -44,9 +48,30 @@ impl<'a> Traces<'a> {
         self.listed.extend(listed);
     }
 
-    /// A backdated end changes no seal of an idle epoch, so those still list the contract.
-    fn in_force(&self) -> BTreeSet<&'a ContractId> {
-        &(&self.listed - &self.ended) | &self.delivering
+    /// A backdated end changes no seal of an idle epoch, so these may be in force or not.
+    fn idle(&self) -> impl Iterator<Item = (&'a ContractId, Epochs)> {
+        let idle = &(&self.listed - &self.ended) - &self.delivering;
+        let epochs = Epochs {
+            count: self.epochs.len() as u64,
+            first: self.epochs.first().copied().unwrap_or_default(),
+            last: self.epochs.last().copied().unwrap_or_default(),
+        };
+        idle.into_iter().map(move |contract| (contract, epochs))
+    }
+
+    fn in_force(&self, ended: &[IdleContract]) -> BTreeSet<&'a ContractId> {
+        let has_ended = |contract, epochs| {
+            ended
+                .iter()
+                .any(|idle| (&idle.contract, idle.epochs) == (contract, epochs))
+        };
+        let running = self
+            .idle()
+            .filter(|(contract, epochs)| !has_ended(*contract, *epochs));
+        running
+            .map(|(contract, _)| contract)
+            .chain(self.delivering.iter().copied())
+            .collect()
     }
 }
 
@@ -104,6 +129,25 @@ impl Proof {
     /// even while those are idle, but a counterparty's shows only through its deliveries.
     #[doc(hidden)]
     pub fn contracts_in_force(&self) -> BTreeMap<Month, BTreeSet<&ContractId>> {
+        let months = self.traces_by_month().into_iter();
+        months
+            .map(|(month, traces)| (month, traces.in_force(&self.findings.ended)))
+            .collect()
+    }
+
+    /// The contracts of which only the ledger knows whether they were in force in a month.
+    #[doc(hidden)]
+    pub fn idle_contracts(&self) -> Vec<IdleContract> {
+        let by_month = self.traces_by_month();
+        let idle = by_month.values().flat_map(Traces::idle);
+        idle.map(|(contract, epochs)| IdleContract {
+            contract: contract.clone(),
+            epochs,
+        })
+        .collect()
+    }
+
+    fn traces_by_month(&self) -> BTreeMap<Month, Traces<'_>> {
         let Ok(clock) = self.period.clock(self.genesis.epoch_ms) else {
             return BTreeMap::new();
         };
@@ -114,8 +158,7 @@ impl Proof {
                 by_month.entry(Month::of(day)).or_default().add(sealed);
             }
         }
-        let months = by_month.into_iter();
-        months.map(|(month, traces)| (month, traces.in_force())).collect()
+        by_month
     }
 
     /// The number of recoveries before it.

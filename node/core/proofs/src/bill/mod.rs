@@ -72,7 +72,7 @@ mod sums;
 mod tests;
 mod verify;
 
-pub use self::causes::{Cause, Epochs, Estimate, Findings, Kind};
+pub use self::causes::{Cause, Epochs, Estimate, Findings, IdleContract, Kind};
 #[doc(hidden)]
 pub use caveats::{Caveats, Reason, is_of_community};
 pub use check::Invalid;

@@ -5,6 +5,7 @@
 
 mod cause;
 
+use ledger::ContractId;
 use ledger::base::canonical::{Canonical as _, Encoder};
 use serde::{Deserialize, Serialize};
 
@@ -21,12 +22,25 @@ pub struct Findings {
     /// The short estimates that the proof's own statements don't show.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub estimates: Vec<Estimate>,
+    /// The idle PPAs that the seals of a month still list, although a backdated change has ended them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ended: Vec<IdleContract>,
+}
+
+/// A contract that the seals of a month list, and that delivered nothing in it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct IdleContract {
+    /// Its id.
+    pub contract: ContractId,
+    /// The month's sealed epochs.
+    pub epochs: Epochs,
 }
 
 impl Findings {
     /// Whether nothing was found.
     pub fn is_empty(&self) -> bool {
-        self.causes.is_empty() && self.estimates.is_empty()
+        self.causes.is_empty() && self.estimates.is_empty() && self.ended.is_empty()
     }
 
     /// Whether these findings include all that a voter has `found`. They may include more, since requests are
@@ -35,13 +49,18 @@ impl Findings {
         // A voter that runs out of time knows nothing against the bill.
         let is_covered = |cause: &Cause| cause.kind == Kind::Unchecked || self.causes.contains(cause);
         let is_shown = |estimate: &Estimate| self.estimates.contains(estimate);
-        found.causes.iter().all(is_covered) && found.estimates.iter().all(is_shown)
+        found.causes.iter().all(is_covered)
+            && found.estimates.iter().all(is_shown)
+            && found.ended.iter().all(|idle| self.ended.contains(idle))
     }
 
     /// The epochs that they name.
     pub(super) fn epochs(&self) -> impl Iterator<Item = Epochs> {
         let of_causes = self.causes.iter().filter_map(|cause| cause.epochs);
-        of_causes.chain(self.estimates.iter().filter_map(|estimate| estimate.epochs))
+        let of_estimates = self.estimates.iter().filter_map(|estimate| estimate.epochs);
+        of_causes
+            .chain(of_estimates)
+            .chain(self.ended.iter().map(|idle| idle.epochs))
     }
 
     /// Appends their part of a bill's reference.
@@ -60,6 +79,14 @@ impl Findings {
         for estimate in &self.estimates {
             estimate.meter.encode(out);
             encode_epochs(estimate.epochs, out);
+        }
+
+        if !self.ended.is_empty() {
+            out.count(self.ended.len());
+            for idle in &self.ended {
+                idle.contract.encode(out);
+                encode_epochs(Some(idle.epochs), out);
+            }
         }
     }
 }

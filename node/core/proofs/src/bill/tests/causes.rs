@@ -21,7 +21,7 @@ fn gap() -> Cause {
 fn with_gap(mut proof: Proof) -> Proof {
     proof.set_findings(Findings {
         causes: vec![gap()],
-        estimates: Vec::new(),
+        ..Findings::default()
     });
 
     let message = confirmation_bytes(proof.reference());
@@ -78,7 +78,7 @@ fn a_sender_can_neither_remove_nor_soften_a_cause_nor_add_words_of_its_own() {
         let mut forged = proof.clone();
         forged.set_findings(Findings {
             causes,
-            estimates: Vec::new(),
+            ..Findings::default()
         });
         assert!(cluster.verify(&forged).is_err());
     }
@@ -150,7 +150,7 @@ fn an_acceptance_passes_neither_to_more_epochs_nor_to_another_meter() {
         let mut proof = cluster.proof("ann", (1, 2), &[]);
         proof.set_findings(Findings {
             causes: vec![cause],
-            estimates: Vec::new(),
+            ..Findings::default()
         });
         proof.continue_from(Since {
             earlier,

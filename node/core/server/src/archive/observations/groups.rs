@@ -142,3 +142,66 @@ impl Groups {
             .for_each(|energies| *energies = Energies::default());
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOUSE: u32 = 1;
+    const FLAT: u32 = 2;
+    const OUTSIDER: u32 = 3;
+
+    /// Whether the house has bought and sold twice, if its flat draws this much and these deliveries follow.
+    fn judge(drawn_wh: i64, deliveries: &[(u32, u32, i64)]) -> [bool; 2] {
+        let mut groups = Groups::default();
+        groups.watch(
+            HOUSE,
+            [HOUSE, FLAT].map(|member| (member, EpochSet::from(0..1))).into(),
+        );
+        groups.contracts.insert(
+            0,
+            Limits {
+                by_need: true,
+                by_supply: true,
+            },
+        );
+
+        let row = |kind, (from, to, energy)| Row {
+            index: 0,
+            position: 0,
+            from,
+            to,
+            energy,
+            co2eq: 0,
+            kind,
+            subject: 0,
+        };
+        groups.add_row(&if drawn_wh > 0 {
+            row(1, (HOUSE, FLAT, drawn_wh))
+        } else {
+            row(0, (FLAT, HOUSE, -drawn_wh))
+        });
+        for delivery in deliveries {
+            groups.add_row(&row(3, *delivery));
+        }
+        groups.end_epoch(0);
+
+        let house = groups.get(HOUSE).expect("the house");
+        [&house.bought_twice, &house.sold_twice].map(|epochs| !epochs.is_empty())
+    }
+
+    #[test]
+    fn a_flats_energy_may_be_traded_once_by_it_and_its_house_together() {
+        for (by_flat_wh, is_twice) in [(6, false), (7, true)] {
+            let purchases = [
+                (OUTSIDER, HOUSE, 4),
+                (OUTSIDER, FLAT, by_flat_wh),
+                (FLAT, OUTSIDER, 6),
+            ];
+            let sales = purchases.map(|(from, to, energy)| (to, from, energy));
+
+            assert_eq!(judge(4, &purchases), [is_twice, false]);
+            assert_eq!(judge(-4, &sales), [false, is_twice]);
+        }
+    }
+}

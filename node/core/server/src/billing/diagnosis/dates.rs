@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ledger::Epoch;
 use ledger::model::contract::Delivery;
 use ledger::model::merit_order::cap;
+use proofs::bill::{IdleContract, Proof};
 
 use super::active_ppa::ActivePpa;
 use super::case::Case;
@@ -46,6 +47,22 @@ pub(super) fn of(case: &Case<'_>, observations: &Observations) -> Vec<Found> {
 
     found.extend(uncovered(case, &with_energy));
     found
+}
+
+/// The PPAs that a month's seals still list, although they are no longer active in it. An invoice would
+/// otherwise take their buyers for idle customers, who owe the monthly fee.
+pub(super) fn ended_while_idle(case: &Case<'_>) -> Vec<IdleContract> {
+    let mut idle = case.proof.map(Proof::idle_contracts).unwrap_or_default();
+    idle.retain(|IdleContract { contract, epochs }| {
+        let month = epochs.first..epochs.last + 1;
+        let is_it = |ppa: &&ActivePpa<'_>| ppa.stored.versions().any(|version| version.id == *contract);
+        !case
+            .active_ppas
+            .iter()
+            .filter(is_it)
+            .any(|ppa| ppa.is_active_within(&month))
+    });
+    idle
 }
 
 /// A firm PPA that began long before the founding causes no seals, and a bill is final without them, unless

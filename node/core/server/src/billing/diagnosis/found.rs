@@ -17,6 +17,8 @@ pub struct Diagnosis {
     pub(crate) checked_before: Option<u64>,
     /// The asset's PPAs that are active in the period, oldest first.
     pub(crate) active: Vec<ContractId>,
+    /// Those that its seals list for a month in which they are no longer active.
+    pub(crate) ended: Vec<proofs::bill::IdleContract>,
     /// Of each kind, the nearest comes first.
     pub(crate) found: Vec<Found>,
 }

@@ -80,6 +80,7 @@ pub(crate) async fn of(
         asset: case.asset.clone(),
         checked_before: is_for_payment.then_some(case.ended().end),
         active: active.map(|ppa| ppa.terms.id.clone()).collect(),
+        ended: raft::block_in_place(|| dates::ended_while_idle(&case)),
         found,
     })
 }

@@ -62,7 +62,10 @@ struct Gap<'a> {
 impl Diagnosis {
     /// What goes into the proof.
     pub(crate) fn findings(&self) -> Findings {
-        let mut findings = Findings::default();
+        let mut findings = Findings {
+            ended: self.ended.clone(),
+            ..Findings::default()
+        };
 
         let mut counts = BTreeMap::<Kind, usize>::new();
         for (cause, _) in self.causes(&Recipient) {
