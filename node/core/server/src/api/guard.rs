@@ -12,7 +12,7 @@ use axum::response::Response;
 use http_body_util::BodyExt as _;
 use ledger::base::canonical::Canonical as _;
 use ledger::{
-    Action, AssetId, Envelope, Epoch, Ledger, Outcome, PublicKey, ROOT, Refusal, Role, Scope, Timestamp,
+    AssetId, Envelope, Epoch, Ledger, Outcome, PublicKey, ROOT, Refusal, Role, Scope, Timestamp,
 };
 
 use crate::api::http::error::Denial;
