@@ -11,9 +11,7 @@ use axum::http::{Extensions, HeaderMap};
 use axum::response::Response;
 use http_body_util::BodyExt as _;
 use ledger::base::canonical::Canonical as _;
-use ledger::{
-    AssetId, Envelope, Epoch, Ledger, Outcome, PublicKey, ROOT, Refusal, Role, Scope, Timestamp,
-};
+use ledger::{AssetId, Envelope, Epoch, Ledger, Outcome, PublicKey, ROOT, Refusal, Role, Scope, Timestamp};
 
 use crate::api::http::error::Denial;
 use crate::api::http::params::Params;
