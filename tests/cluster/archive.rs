@@ -195,15 +195,20 @@ fn gate_all_nodes_have_the_same_groups_after_a_correction_a_crash_and_a_snapshot
     cluster.certified(&[1, 2, 3], 26);
     archived(&cluster, &[1, 2, 3], 16);
     // While the ledger is locked, the metric repeats its value from before the correction.
-    let expected = eventually("node 1 has written the correction's files", SOON, || {
+    let expected = eventually("node 1 has replaced the first group's files", SOON, || {
+        cluster.drop_log(&[1]);
         let found = on_disk(&cluster, 1);
-        (found.iter().filter(|name| name.contains("-late-")).count() >= 2).then_some(found)
+        groups[..2]
+            .iter()
+            .all(|old| !found.contains(old))
+            .then_some(found)
     });
-    let added: Vec<&String> = expected.iter().filter(|name| !groups.contains(name)).collect();
-    assert_eq!((expected.len(), added.len()), (6, 2), "{expected:?}");
+    assert_eq!(expected[2..], groups[2..]);
     assert!(
-        added.iter().all(|name| name.starts_with("0000000000012-late-")),
-        "{added:?}"
+        expected[..2]
+            .iter()
+            .all(|name| name.starts_with("0000000000008-0000000000015-")),
+        "{expected:?}"
     );
     let corrected = shown(&cluster, 1, 12);
     assert_eq!(
@@ -228,7 +233,10 @@ fn gate_all_nodes_have_the_same_groups_after_a_correction_a_crash_and_a_snapshot
     );
     archived(&cluster, &[1, 2, 3], 16);
     for id in cluster.ids() {
-        assert_eq!(on_disk(&cluster, id), expected, "node {id}");
+        eventually(&format!("node {id} has only {expected:?}"), SOON, || {
+            cluster.drop_log(&[id]);
+            (on_disk(&cluster, id) == expected).then_some(())
+        });
         assert_eq!(shown(&cluster, id, 12), corrected, "node {id}");
     }
     let backup = cluster.path("backup");

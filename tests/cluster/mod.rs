@@ -14,5 +14,6 @@ mod logs;
 mod membership;
 mod partitions;
 mod plain_text;
+mod rewrites;
 mod rules_upgrade;
 mod stalls;

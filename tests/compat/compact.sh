@@ -18,8 +18,11 @@ at node up --no-demo --once
 start node
 import 0 24 100
 await has_file "*-$(printf %013d $((first + 15)))-seals-*"
+first_group="$(printf %013d "$first")-*-seals-*"
+uncorrected=$(has_file "$first_group")
+is_rewritten() { has_file "$first_group" | grep -vxF "$uncorrected"; }
 import 1 3 150
-await has_file "*-late-seals-*"
+await is_rewritten
 at node member snapshot --id 1
 import 5 7 120
 at node bill mill --from "$first" --to $((first + 23)) --wait

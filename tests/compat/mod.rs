@@ -28,8 +28,8 @@
 //!   readings, and a forwarder that awaits consent, with its metrics. Made by `unfinished.sh`.
 //! - `cleared.tar.gz`: a node that `gridseal up` founded, with its log and with values that `import --clear`
 //!   has marked. Made by `cleared.sh`.
-//! - `compact.tar.gz`: a node with compact archive tables, shared blocks and late files. Made by
-//!   `compact.sh`.
+//! - `compact.tar.gz`: a node with compact archive tables, shared blocks and corrections, which have late
+//!   files up to 0.12.0. Made by `compact.sh`.
 //! - `invoice.tar.gz`: a seller's invoices with their proofs, and the buyer's packed proofs. Made by
 //!   `invoice.sh`.
 //! - `simulator.tar.gz`: a scenario whose program calls `/sim/site` and `/sim/exchange`, and the responses.

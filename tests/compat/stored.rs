@@ -9,8 +9,9 @@ use super::differences::assert_unchanged;
 use super::market::with_copy;
 use super::parties::{self, FIRST, run};
 use super::{Call, adopted, extract, fixtures, forward, imported, recorded, versions};
+use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Cluster, Output, Plan, gridseal};
+use crate::common::{Cluster, Output, Plan, eventually, gridseal};
 
 /// Small files, so that a little work fills several of each kind.
 pub(crate) const OPTIONS: &str = "[log]\nsegment_bytes = 65536\n[archive]\nafter_epochs = 4\n";
@@ -190,8 +191,17 @@ fn compact_tables_are_read_corrected_and_accepted_by_a_recovery() {
             assert_eq!(bill["period"]["drawnKwh"], "2.543", "{bill}");
             run(node, "audit");
 
+            eventually("the late files are merged into their groups", SOON, || {
+                run(node, "member snapshot --id 1");
+                let files =
+                    std::fs::read_dir(node.dir.join("data/node-1/disk/archive")).expect("the archive");
+                let mut names = files.flatten().map(|file| file.file_name());
+                names
+                    .all(|name| !name.to_string_lossy().contains("-late-"))
+                    .then_some(())
+            });
+
             // A recovery writes the files again, and compares them.
-            run(node, "member snapshot --id 1");
             node.kill9();
             run(node, "recover --yes");
         });

@@ -96,7 +96,7 @@ impl Node {
 #[ignore = "long: run by `.ci/run`"]
 fn gate_known_values_are_read_together_unless_the_node_cannot_answer_so() {
     let node = Node::with_history();
-    // The correction goes into a supplement of the archive, and reverses a part of both values.
+    // The correction goes into the archive too, and reverses a part of both values.
     let corrected = two_meters("0.100").replacen("0.100", "0.070", 2);
     assert_eq!(
         node.seal(&corrected),

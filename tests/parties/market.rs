@@ -134,17 +134,19 @@ fn clearings_last_and_a_recovery_voids_open_books() {
 
     // The first epochs are archived with nothing but their clearings, and one of them then gets a value.
     let coop = &parties.all[0];
-    let await_file = |part: String| {
-        eventually(&format!("an archive file named {part}"), SOON, || {
-            let mut files = fs::read_dir(coop.dir.join("data/node-1/disk/archive"))
-                .ok()?
-                .flatten();
-            files.find(|file| file.file_name().to_string_lossy().contains(&part))
-        });
+    let await_files_other_than = |earlier: Option<&str>| {
+        eventually("a new archive file of these epochs", SOON, || {
+            let files = fs::read_dir(coop.dir.join("data/node-1/disk/archive")).ok()?;
+            let mut names = files
+                .flatten()
+                .map(|file| file.file_name().to_string_lossy().into_owned());
+            names
+                .find(|name| name.contains(&format!("{}-seals", first + 1)) && Some(name.as_str()) != earlier)
+        })
     };
-    await_file(format!("{}-seals", first + 1));
+    let with_clearings = await_files_other_than(None);
     feed_in(coop, first, 600);
-    await_file(format!("{first}-late-seals"));
+    await_files_other_than(Some(&with_clearings));
     let results = |party: &Party| Results {
         fills: call(
             party,

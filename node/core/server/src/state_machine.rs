@@ -48,8 +48,6 @@ const SEAL_BYTES: u64 = 200;
 /// What sealing an epoch counts towards a snapshot besides its seals. With few meters, its block and tables
 /// are most of a replay.
 const SEALED_EPOCH_BYTES: u64 = 4 << 10;
-/// The same for writing an epoch to files of its own, as after a correction.
-const WRITTEN_EPOCH_BYTES: u64 = 8 << 10;
 
 /// The [size](Ledger::sealing_size) up to which an epoch is sealed on the async executor, which saves a
 /// thread switch.
@@ -440,7 +438,7 @@ impl StateMachine for Machine {
     }
 
     fn take_extra_work(&mut self) -> u64 {
-        std::mem::take(&mut self.sealing_work) + self.archive.take_written() * WRITTEN_EPOCH_BYTES
+        std::mem::take(&mut self.sealing_work) + self.archive.take_written()
     }
 
     /// True once all blocks are certified. A node signs only blocks it computed, so it can't sign those in an

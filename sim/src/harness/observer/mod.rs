@@ -410,6 +410,12 @@ impl Observer {
             ("an epoch archived", now.epochs, before.epochs),
             ("an archived epoch read", now.loads, before.loads),
             ("an archived epoch thawed", now.thaws, before.thaws),
+            ("an archived group written again", now.rewrites, before.rewrites),
+            (
+                "an epoch of a group archived again",
+                now.supplements,
+                before.supplements,
+            ),
             ("entries waited for the archive", now.waits, before.waits),
             ("a damaged archive file fetched again", now.mended, before.mended),
         ] {

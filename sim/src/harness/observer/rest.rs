@@ -78,7 +78,7 @@ impl Observer {
     }
 
     /// Whether the healthy members agree on their leader and their state, and have nothing left to certify,
-    /// change or clear.
+    /// change, clear or write again.
     fn has_recovered(&self, world: &World) -> bool {
         let mut views = Vec::new();
         for (_, gateway) in &self.healthy_nodes(world) {
@@ -87,7 +87,8 @@ impl Observer {
             let is_settled = view.leader.is_some()
                 && view.certified == view.newest_block
                 && membership_converged(gateway, &status)
-                && gateway.ledger().read().next_gate().is_none();
+                && gateway.ledger().read().next_gate().is_none()
+                && gateway.ledger().read().stale_groups().next().is_none();
             if !is_settled {
                 return false;
             }
@@ -154,19 +155,14 @@ impl Observer {
 
     /// Counts the epochs that share their archive files with others.
     fn count_archived_groups(&mut self, ledger: &Ledger) {
-        for (epoch, files) in ledger.archived_epochs() {
+        for (epoch, _) in ledger.archived_epochs() {
             let Some((shared, part)) = ledger.group_of(epoch) else {
                 continue;
             };
 
-            let archived_again = u64::from(files.len() > shared.len());
             self.watch.count("an epoch archived in a group", 1);
-            self.watch
-                .count("an epoch of a group archived again", archived_again);
             if part.is_compact(shared) {
                 self.watch.count("an epoch archived in a compact table", 1);
-                self.watch
-                    .count("an epoch of a compact table archived again", archived_again);
             }
         }
     }
@@ -196,10 +192,17 @@ fn leftovers(
             old_enough.into_iter().find(|epoch| !may_keep.contains(epoch))
         }
     };
+    let stale = ledger.stale_groups().next();
     let in_memory = [
         (pending > 0).then(|| format!("{pending} pending requests that no client waits for")),
         (permits > 0).then(|| format!("{permits} unused permits for archived epochs")),
         unarchived.map(|epoch| format!("epoch {epoch} in memory, which should have been archived")),
+        stale.map(|group| {
+            format!(
+                "corrections of the group of epoch {}, which should have been written again",
+                group.first
+            )
+        }),
     ];
 
     let needed = ledger.files().map(|file| file.name.clone()).collect();

@@ -45,6 +45,7 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("market", &["gate-with-grace"]),
     ("parties", &["read-without-scope", "peers-in-plain-text"]),
     ("scenarios/ppa-partition", &["ppas-in-another-order"]),
+    ("scenarios/rewrites-under-faults", &["rewrite-skipped"]),
     ("scenarios/failed-directory-sync", &["repeated-sync-trusted"]),
     ("scenarios/forged-majority", &["snapshots-believed"]),
     ("forgeries/forged-archive-3", &["archive-files-believed", "only-the-leader-asked"]),

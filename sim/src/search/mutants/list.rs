@@ -100,6 +100,7 @@ pub(crate) const MUTANTS: &[Mutant] = &[
     mutant(1, "columns-swapped", &[Archive], "the archived seal table has a seal's outflow in the inflow column"),
     mutant(1, "unread-files-unchecked", &[Archive], "the background check leaves out the archive's files"),
     mutant(1, "archived-once", &[Agreement], "an epoch loaded for a late value is evicted without being rewritten"),
+    mutant(1, "rewrite-skipped", &[Replay, FailStop], "a corrected epoch is evicted with the old files of its group"),
     mutant(1, "clock-in-apply", &[StateMachineSafety], "apply reads the node's own clock"),
     mutant(1, "thawed-files-swept", &[Panic], "the files of a loaded epoch are deleted, although it reuses them if it stays unchanged"),
     mutant(1, "restored-never-archived", &[Replay], "sealed epochs restored from a snapshot are never archived"),

@@ -48,7 +48,8 @@ impl Outstanding {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Revision {
     terms_index: u64,
-    archived_bytes: Option<u64>,
+    /// Whether the epoch is archived, and its digest if that is known.
+    archived: Option<Option<Digest>>,
     /// The numbers of statements, seals, approvals and clearings in memory.
     counts: Option<[usize; 4]>,
     caps: Option<Digest>,
@@ -77,7 +78,7 @@ impl Ledger {
         };
         Revision {
             terms_index: self.seal_progress.terms_index,
-            archived_bytes: self.archived_bytes(epoch),
+            archived: self.archived_epoch(epoch).map(|(_, digest)| digest),
             counts: self.epochs.get(&epoch).map(counts),
             caps: self.caps_digest(epoch),
         }

@@ -106,7 +106,7 @@ impl Ledger {
             BEFORE_RECORDS
         } else if self.access.joint || *self.access != first_rights(self.genesis.as_ref()) {
             BEFORE_SAFEGUARDS
-        } else if !self.archive.groups.files.is_empty() {
+        } else if !self.archive.groups.written.is_empty() {
             BEFORE_ACCESS
         } else if !self.generations.recoveries.is_empty() {
             BEFORE_GROUPS
@@ -125,7 +125,7 @@ impl Ledger {
         self.membership.encode(out);
         let mut local = self.chain.encode_blocks(out);
         self.chain.certified.encode(out);
-        local.push(out.range_of(|out| self.archive.encode(out)));
+        local.push(out.range_of(|out| self.archive.encode(version, out)));
 
         if version > BEFORE_RULES {
             self.in_force.encode(out);
@@ -146,7 +146,7 @@ impl Ledger {
             self.generations.encode(out);
         }
         if version > BEFORE_GROUPS {
-            local.push(out.range_of(|out| self.archive.groups.encode(out)));
+            local.push(out.range_of(|out| self.archive.groups.encode(version, out)));
         }
         if version > BEFORE_ACCESS {
             self.access.encode(out);
@@ -159,8 +159,8 @@ impl Ledger {
         }
 
         if version > BEFORE_BUDGETS {
-            let archived = self.archive.epochs.values();
-            local.push(out.range_of(|out| archived.for_each(|stored| stored.digest.encode(out))));
+            let archived = self.archive.epochs.iter();
+            local.push(out.range_of(|out| archived.for_each(|(.., digest)| digest.encode(out))));
             self.budgets.encode(out);
             self.markets.encode(out);
         }
@@ -252,6 +252,7 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
     if ledger.epochs.keys().any(|epoch| ledger.archive.contains(*epoch)) {
         return Err(inconsistent("archived epochs"));
     }
+    ledger.index_supplements();
     Ok(ledger)
 }
 
@@ -291,7 +292,7 @@ fn decode_tail(ledger: &mut Ledger, version: u8, from: &mut Decoder<'_>) -> Resu
     ledger.membership = Canonical::decode(from)?;
     let blocks: BTreeMap<u64, Arc<Block>> = Canonical::decode(from)?;
     ledger.chain = Chain::restore(blocks, Canonical::decode(from)?).ok_or(inconsistent("blocks"))?;
-    *ledger.archive = Archive::decode(from)?;
+    *ledger.archive = Archive::decode(version, from)?;
 
     if version > BEFORE_RULES {
         ledger.in_force = Canonical::decode(from)?;
@@ -323,7 +324,7 @@ fn decode_tail(ledger: &mut Ledger, version: u8, from: &mut Decoder<'_>) -> Resu
         ledger.generations = Canonical::decode(from)?;
     }
     if version > BEFORE_GROUPS {
-        ledger.archive.groups = Groups::decode(from)?;
+        ledger.archive.groups = Groups::decode(version, from)?;
         for epoch in &ledger.archive.groups.released {
             ledger.epochs.mark_planned(*epoch);
         }
@@ -350,8 +351,8 @@ fn decode_tail(ledger: &mut Ledger, version: u8, from: &mut Decoder<'_>) -> Resu
     }
 
     if version > BEFORE_BUDGETS {
-        for stored in ledger.archive.epochs.values_mut() {
-            stored.digest = Canonical::decode(from)?;
+        for digest in ledger.archive.epochs.own_values_mut() {
+            *digest = Canonical::decode(from)?;
         }
         *ledger.budgets = Canonical::decode(from)?;
         *ledger.markets = Canonical::decode(from)?;

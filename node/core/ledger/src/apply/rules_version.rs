@@ -131,14 +131,9 @@ impl Ledger {
     /// don't count.
     fn epochs_with_seals(&self) -> BTreeSet<Epoch> {
         let in_memory = self.epochs.iter().filter(|(_, book)| book.sealed > 0);
-        let archived = self
-            .archive
-            .epochs
-            .iter()
-            .filter(|(_, stored)| !stored.bitmap.is_empty());
         in_memory
             .map(|(epoch, _)| *epoch)
-            .chain(archived.map(|(epoch, _)| *epoch))
+            .chain(self.archive.booked_epochs(..))
             .collect()
     }
 

@@ -7,6 +7,7 @@ pub(crate) mod epoch_set;
 pub(crate) mod id;
 pub mod multimap;
 pub mod radix_map;
+pub(crate) mod run_map;
 pub(crate) mod shared;
 pub mod small_list;
 pub mod units;

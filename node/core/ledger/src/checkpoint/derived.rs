@@ -4,10 +4,9 @@ use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::crypto::merkle;
 use crate::log::block::Block;
-use crate::state::archive::ArchivedEpoch;
+use crate::state::archive::{ArchivedEpoch, BlockLeaves};
 use crate::state::ledger::Ledger;
 use crate::state::snapshot::{SnapshotError, inconsistent};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 fn ensure(holds: bool, what: &'static str) -> Result<(), SnapshotError> {
@@ -71,13 +70,11 @@ impl Ledger {
 
     fn has_consistent_groups(&self) -> bool {
         let groups = &self.archive.groups;
-        let is_placed = |epoch: Epoch| match (self.archive.epochs.get(&epoch), groups.of(epoch)) {
-            (Some(stored), Some((files, _))) => stored.files.starts_with(files),
+        let is_placed = |epoch: Epoch| match (self.archive.epochs.get(epoch), groups.of(epoch)) {
+            (Some((stored, _)), Some((files, _))) => stored.files.starts_with(files),
             _ => groups.released.contains(&epoch),
         };
-        let used: BTreeSet<u32> = groups.parts.values().map(|(group, _)| *group).collect();
-        used.len() == groups.files.len()
-            && self.grouped_epochs().all(is_placed)
+        self.grouped_epochs().all(is_placed)
             && groups
                 .released
                 .iter()
@@ -86,7 +83,7 @@ impl Ledger {
 
     /// The epochs that have a part in a group's files, whether they are archived or in memory.
     pub fn grouped_epochs(&self) -> impl Iterator<Item = Epoch> {
-        self.archive.groups.parts.keys().copied()
+        self.archive.groups.parts.iter().map(|(epoch, ..)| epoch)
     }
 
     /// Checks that an epoch that was read from files is the one that this ledger has archived.
@@ -103,20 +100,28 @@ impl Ledger {
             self.can_evict(&archived.book),
             "an archived epoch that is still open",
         )?;
-        self.check_leaves(archived)
+        self.check_leaves(std::slice::from_ref(archived))
     }
 
-    /// Checks the leaves that an epoch's files hold against the blocks' headers.
+    /// Checks the leaves that the files of these epochs hold against the blocks' headers.
     ///
     /// # Errors
     /// A block is unknown, or has other leaves.
-    pub fn check_leaves(&self, archived: &ArchivedEpoch) -> Result<(), SnapshotError> {
-        archived.blocks.iter().try_for_each(|(index, (_, leaves))| {
+    pub fn check_leaves(&self, epochs: &[ArchivedEpoch]) -> Result<(), SnapshotError> {
+        // The epochs of a group often share their blocks, which are then hashed once.
+        let mut checked = BlockLeaves::new();
+        for (index, (_, leaves)) in epochs.iter().flat_map(|archived| &archived.blocks) {
+            if checked.get(index) == Some(leaves) {
+                continue;
+            }
+
             let block = self.chain.blocks.get(index);
             ensure(
                 block.is_some_and(|block| self.are_leaves_of(leaves, &block.peek())),
                 "leaves of a block",
-            )
-        })
+            )?;
+            checked.insert(*index, Arc::clone(leaves));
+        }
+        Ok(())
     }
 }

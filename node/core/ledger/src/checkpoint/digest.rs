@@ -131,7 +131,7 @@ impl Ledger {
     pub fn checkpoint(&self) -> Option<Checkpoint> {
         let archived = self.archive.epochs.iter();
         let archived =
-            archived.map(|(epoch, stored)| Some((*epoch, (stored.digest?, stored.bitmap.clone()))));
+            archived.map(|(epoch, stored, digest)| Some((epoch, ((*digest)?, stored.bitmap.clone()))));
         Some(Checkpoint {
             archived: archived.collect::<Option<_>>()?,
             captured: self.capture(),
@@ -142,22 +142,17 @@ impl Ledger {
     pub fn epochs_without_digest(&self) -> impl Iterator<Item = Epoch> {
         let epochs = self.archive.epochs.iter();
         epochs
-            .filter(|(_, stored)| stored.digest.is_none())
-            .map(|(epoch, _)| *epoch)
-    }
-
-    /// The files of an archived epoch, and its digest if that is known.
-    pub fn archived_epoch(&self, epoch: Epoch) -> Option<(&[ArchiveFile], Option<Digest>)> {
-        let stored = self.archive.epochs.get(&epoch)?;
-        Some((&stored.files, stored.digest))
+            .filter(|(.., digest)| digest.is_none())
+            .map(|(epoch, ..)| epoch)
     }
 
     /// Records the digest of an epoch that was read from these files, if it is still archived in them and has
     /// none.
     pub fn add_epoch_digest(&mut self, archived: &ArchivedEpoch, files: &[ArchiveFile]) {
-        let stored = self.archive.epochs.get_mut(&archived.epoch);
-        if let Some(stored) = stored.filter(|stored| *stored.files == *files) {
-            stored.digest = stored.digest.or(archived.digest());
+        if let Some((stored, digest)) = self.archive.epochs.get_mut(archived.epoch)
+            && *stored.files == *files
+        {
+            *digest = digest.or(archived.digest());
         }
     }
 }

@@ -92,7 +92,10 @@ pub fn archived_balance(archived: &mut ArchivedEpoch) {
 /// the state's.
 pub fn archive_files(ledger: &mut Ledger, mut files: BTreeMap<Epoch, Vec<ArchiveFile>>) {
     ledger.archive.groups = Groups::default();
-    for (epoch, reference) in &mut ledger.archive.epochs {
-        reference.files = files.remove(epoch).unwrap_or_default().into();
+    let genuine = std::mem::take(&mut ledger.archive.epochs);
+    for (epoch, reference, digest) in genuine.iter() {
+        let mut forged = reference.clone();
+        forged.files = files.remove(&epoch).unwrap_or_default().into();
+        ledger.archive.epochs.insert(epoch, forged, *digest);
     }
 }

@@ -24,7 +24,7 @@ impl Ledger {
     /// The index of the last entry that booked or sealed in an epoch, or 0. `None` if that requires reading
     /// the archive.
     pub fn last_change(&self, epoch: Epoch) -> Option<u64> {
-        let Some(archived) = self.archive.epochs.get(&epoch) else {
+        let Some((archived, _)) = self.archive.epochs.get(epoch) else {
             let Some(book) = self.epochs.get(&epoch) else {
                 return Some(0);
             };

@@ -103,8 +103,8 @@ impl Ledger {
         });
 
         // An epoch without statements has nothing to load from the archive.
-        let archived = self.archive.epochs.get(&epoch);
-        if figures.is_none() && archived.is_none_or(|stored| stored.bitmap.is_empty()) {
+        let archived = self.archive.assets_in(epoch);
+        if figures.is_none() && archived.is_none_or(|assets| assets.is_empty()) {
             figures = Some(EpochFigures::default());
         }
         EpochState { epoch, figures }

@@ -239,8 +239,7 @@ impl Ledger {
     /// The epochs in which anything was booked, ascending.
     pub fn epochs(&self) -> impl DoubleEndedIterator<Item = Epoch> {
         let mut all: Vec<Epoch> = self.resident_epochs().collect();
-        let archived = self.archive.epochs.iter();
-        all.extend(archived.filter_map(|(epoch, stored)| (!stored.bitmap.is_empty()).then_some(*epoch)));
+        all.extend(self.archive.booked_epochs(..));
         all.sort();
         all.into_iter()
     }

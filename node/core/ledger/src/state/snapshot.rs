@@ -32,8 +32,10 @@
 //! | 13 | the map from later versions to their PPAs precedes the assets; appends the versions' envelopes |
 //! | 14 | appends whether a replacement was ever admitted, which version 13 implies, and the index from which the archive is compact |
 //! | 15 | that index becomes optional; appends the data of rules 6 |
+//! | 16 | consecutive archived epochs with the same files share their entries |
 //!
-//! A ledger is written in the oldest of versions 3 to 15 that can represent it.
+//! A ledger is written in version 16 under rules 6, and otherwise in the oldest of versions 3 to 14 that can
+//! represent it.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::chunks::Chunks;
@@ -57,8 +59,10 @@ use std::sync::Arc;
 pub use crate::state::archive_row::Bounds;
 
 /// The newest snapshot format version.
-pub const VERSION: u8 = 15;
+pub const VERSION: u8 = 16;
 
+/// The last version with an entry for each archived epoch. It is only read.
+pub(crate) const BEFORE_ARCHIVE_RUNS: u8 = 15;
 /// The version that is written once the archive is compact, until rules 6 are in force.
 pub(crate) const BEFORE_RULES_6: u8 = 14;
 /// The version that is written from the first replacement of a contract, until the archive is compact.

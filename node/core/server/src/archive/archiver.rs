@@ -1,5 +1,5 @@
 //! The background task that moves epochs from memory into files, one group or one batch of single epochs at a
-//! time.
+//! time. When there is neither, it [writes corrected groups again](super::rewriter).
 //!
 //! A batch has whichever epochs are ready, so batches differ between nodes. An epoch's files don't depend on
 //! its batch.
@@ -9,13 +9,14 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use ledger::Ledger;
 use ledger::state::archive::{ArchiveFile, ArchiveTask, ArchivedEpoch};
+use ledger::{Epoch, Ledger};
 use raft::{Attachment, AttachmentGuard, Priority, Replica, Role};
 use tokio::sync::{oneshot, watch};
+use tokio::time::{Instant, timeout_at};
 
 use super::format::{self, Grouped, Names};
-use super::{Archive, PendingEviction, file, group};
+use super::{Archive, PendingEviction, WRITTEN_EPOCH_BYTES, file, group};
 use crate::runtime::status;
 
 /// The maximum number of epochs in a batch: a day of quarter-hours.
@@ -28,6 +29,13 @@ const MAX_BATCH_ROWS: usize = 20_000;
 const MAX_INLINE_ROWS: usize = 256;
 /// Encoding an epoch's empty tables takes about as long as this many rows.
 const ROWS_PER_ENCODING: usize = 128;
+
+/// What the archiver does next.
+pub(super) enum Task {
+    Planned(ArchiveTask),
+    /// Write the group that begins with this epoch again.
+    Rewrite(Epoch),
+}
 
 /// An epoch of a batch that needs new files.
 struct Unwritten {
@@ -67,7 +75,14 @@ impl Archive {
         let _guard = ArchiverGuard(self);
         self.running.store(true, Ordering::Release);
         loop {
-            self.due.notified().await;
+            let next_rewrite = self.rewrite_schedule.lock().deadline();
+            match next_rewrite {
+                Some(deadline) => timeout_at(deadline, self.due.notified())
+                    .await
+                    .unwrap_or_default(),
+                None => self.due.notified().await,
+            }
+
             if let Err(error) = self.archive_all(&ready_at).await {
                 tracing::error!(%error, "archiver stopped");
                 return error;
@@ -79,17 +94,23 @@ impl Archive {
     pub(super) async fn archive_all(&self, ready_at: &watch::Receiver<Option<u64>>) -> io::Result<()> {
         while let Some((task, pace)) = self.next(ready_at) {
             match task {
-                ArchiveTask::Epoch(_) => self.archive_batch(pace).await?,
-                ArchiveTask::Group(epochs) => self.archive_group(epochs, pace).await?,
+                Task::Planned(ArchiveTask::Epoch(_)) => self.archive_batch(pace).await?,
+                Task::Planned(ArchiveTask::Group(epochs)) => self.archive_group(epochs, pace).await?,
+                Task::Rewrite(first) => self.rewrite_group(first).await?,
             }
         }
         Ok(())
     }
 
     /// The next archiving task, and whether it may yield to all other work.
-    pub(super) fn next(&self, ready_at: &watch::Receiver<Option<u64>>) -> Option<(ArchiveTask, Priority)> {
+    pub(super) fn next(&self, ready_at: &watch::Receiver<Option<u64>>) -> Option<(Task, Priority)> {
         let ledger = status::read(&self.ledger);
-        let task = ledger.next_archive_task();
+        let task = ledger.next_archive_task().map(Task::Planned).or_else(|| {
+            let mut schedule = self.rewrite_schedule.lock();
+            schedule
+                .next(ledger.stale_groups(), Instant::now())
+                .map(Task::Rewrite)
+        });
         self.at_work.store(task.is_some(), Ordering::Release);
         self.measure(&ledger);
         let ready_at = *ready_at.borrow();
@@ -122,7 +143,7 @@ impl Archive {
 
                 let group = ledger.group_of(archived.epoch());
                 files.push(group.map(|(files, _)| files.to_vec()).unwrap_or_default());
-                let grouped = group.map(|(files, part)| Grouped::of(files, part));
+                let grouped = group.map(|(files, part)| Grouped::of(files, &part));
                 unwritten.push(Unwritten { position, grouped });
             }
 
@@ -142,12 +163,15 @@ impl Archive {
         let epochs: Arc<[ArchivedEpoch]> = epochs.into();
         if !unwritten.is_empty() {
             let positions: Vec<usize> = unwritten.iter().map(|one| one.position).collect();
+            let supplements = unwritten.iter().filter(|one| one.grouped.is_some()).count();
             let encoded = self.encode_batch(&epochs, unwritten, pace).await?;
             let written = self.write(encoded, &mut held).await?;
             for (position, own) in positions.iter().zip(written.chunks(format::TABLES.len())) {
                 files[*position].extend_from_slice(own);
             }
-            self.written.fetch_add(positions.len() as u64, Ordering::Relaxed);
+            self.written
+                .fetch_add(positions.len() as u64 * WRITTEN_EPOCH_BYTES, Ordering::Relaxed);
+            self.supplements.fetch_add(supplements as u64, Ordering::Relaxed);
         }
 
         let evicted = self.evict(Arc::clone(&epochs), files).await;
@@ -185,7 +209,7 @@ impl Archive {
         let mut epochs = self.scan(epochs, pace).await?;
         let is_compact = {
             let ledger = status::read(&self.ledger);
-            epochs.iter_mut().for_each(|archived| ledger.add_leaves(archived));
+            ledger.add_shared_leaves(&mut epochs);
             ledger.is_compact_group(&epochs)
         };
         let epochs: Arc<[ArchivedEpoch]> = epochs.into();
@@ -215,13 +239,17 @@ impl Archive {
     }
 
     /// Scans each epoch. Those that the last checkpoint has hashed aren't hashed again.
-    async fn scan(&self, epochs: Vec<ArchivedEpoch>, pace: Priority) -> io::Result<Vec<ArchivedEpoch>> {
+    pub(super) async fn scan(
+        &self,
+        epochs: Vec<ArchivedEpoch>,
+        pace: Priority,
+    ) -> io::Result<Vec<ArchivedEpoch>> {
         let digests = self.checkpoints.digests.lock().subset(&epochs);
         compute(rows(&epochs), pace, move || digests.scan(epochs)).await
     }
 
     /// Looks up the assets and contracts that these epochs mention.
-    async fn names(&self, epochs: &Arc<[ArchivedEpoch]>, pace: Priority) -> io::Result<Names> {
+    pub(super) async fn names(&self, epochs: &Arc<[ArchivedEpoch]>, pace: Priority) -> io::Result<Names> {
         let epochs = Arc::clone(epochs);
         let mut names = compute(rows(&epochs), pace, move || Names::meet(&epochs)).await?;
         raft::block_in_place(|| names.learn(&self.ledger));
@@ -229,7 +257,7 @@ impl Archive {
     }
 
     /// Writes files durably. They stay as long as the guards that are added to `held`.
-    async fn write(
+    pub(super) async fn write(
         &self,
         encoded: Vec<(Attachment, Bytes)>,
         held: &mut Vec<AttachmentGuard>,
@@ -241,7 +269,7 @@ impl Archive {
 
     /// Evicts the unchanged ones of these epochs while no entry is about to be applied: now, or right after
     /// the current batch. Returns their number.
-    async fn evict(&self, epochs: Arc<[ArchivedEpoch]>, files: Vec<Vec<ArchiveFile>>) -> usize {
+    pub(super) async fn evict(&self, epochs: Arc<[ArchivedEpoch]>, files: Vec<Vec<ArchiveFile>>) -> usize {
         let (told, answer) = oneshot::channel();
         *self.leaving.lock() = Some(PendingEviction { epochs, files, told });
         {

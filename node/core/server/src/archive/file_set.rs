@@ -66,7 +66,7 @@ impl FileSet {
             });
             set.epochs.push(StoredEpoch {
                 epoch,
-                part: part.cloned(),
+                part,
                 own: files
                     .and_then(|files| files.get(group.len()..))
                     .unwrap_or_default()
@@ -131,7 +131,7 @@ impl FileSet {
             let slices = stored
                 .part
                 .iter()
-                .flat_map(|part| self.group.iter().zip(&part.slices));
+                .flat_map(|part| self.group.iter().zip(&*part.slices));
             let slices = slices.map(|(file, slice)| table(&contents[&file.digest], slice));
             slices.map(Content::Own).collect()
         });
@@ -177,7 +177,9 @@ impl FileSet {
                         decode(&tables)?.digest() == resident.digest(),
                         "the part of an epoch in memory",
                     )?;
-                    ledger.check_leaves(&read).map_err(io::Error::other)?;
+                    ledger
+                        .check_leaves(std::slice::from_ref(&read))
+                        .map_err(io::Error::other)?;
                 }
             }
             if stored.own.is_empty() {
@@ -212,7 +214,7 @@ impl FileSet {
                 .as_ref()
                 .filter(|part| part.extent == expected_part.extent);
             let part = part.ok_or_else(|| io::Error::other("the extent of an epoch is wrong"))?;
-            for (place, (file, slice)) in self.group.iter().zip(&part.slices).enumerate() {
+            for (place, (file, slice)) in self.group.iter().zip(&*part.slices).enumerate() {
                 if is_compact {
                     let whole = group::compact_slice(&attachment(file), self.epochs.len());
                     ensure(*slice == whole, "the slice of an epoch")?;

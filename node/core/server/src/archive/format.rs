@@ -17,10 +17,11 @@
 //! The columns `…_number`, `booked` and `frontier` are internal. Metadata keys: `gridseal.format`, `.table`,
 //! `.cluster`, `.epoch`, `.rest` ([`ArchivedEpoch::rest`], base64).
 //!
-//! Most epochs have these files only as parts of their [group](super::group)'s. When such an epoch changes,
-//! it gets a supplement, `EEEEEEEEEEEEE-late-statements-…` and `…-late-seals-…`: the same tables with only
-//! the rows that the group lacks. Its `rest` and frontiers supersede the group's, but `rest` doesn't repeat
-//! the leaves that a compact group has.
+//! Most epochs have these files only as parts of their [group](super::group)'s. When such an epoch changes
+//! and the group isn't [written again](super::rewriter), it gets a supplement,
+//! `EEEEEEEEEEEEE-late-statements-…` and `…-late-seals-…`: the same tables with only the rows that the group
+//! lacks. Its `rest` and frontiers supersede the group's, but `rest` doesn't repeat the leaves that a compact
+//! group has.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;

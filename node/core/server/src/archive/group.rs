@@ -94,8 +94,9 @@ fn encode_compact(
     let files = Vec::from_iter(named.map(|(table, file)| format::named(prefix, table, file.content.into())));
 
     let slice = |(file, _): &(Attachment, Bytes)| compact_slice(file, epochs.len());
+    let slices: Arc<[Slice]> = files.iter().map(slice).collect();
     let part = |archived| GroupPart {
-        slices: files.iter().map(slice).collect(),
+        slices: Arc::clone(&slices),
         extent: Extent::compact(archived),
     };
     let parts = epochs.iter().map(part).collect();
@@ -138,18 +139,15 @@ fn encode_sliced(
         let capacity = format::capacity(epochs, table);
         (TABLES[table], Concatenation::new("epoch", capacity), Vec::new())
     });
-    let mut parts = Vec::with_capacity(epochs.len());
     for archived in epochs {
         let tables = format::tables(layouts, archived, None, cluster, names)?;
         for ((_, file, ranges), table) in joined.iter_mut().zip(tables) {
             ranges.push(file.push(table)?);
         }
-        parts.push(GroupPart {
-            slices: Vec::with_capacity(TABLES.len()),
-            extent: Extent::of(archived),
-        });
     }
+
     let mut files = Vec::new();
+    let mut slices_by_epoch = vec![Vec::new(); epochs.len()];
     for (table, file, ranges) in joined {
         let listed = epochs.iter().zip(&ranges);
         let listed =
@@ -160,11 +158,17 @@ fn encode_sliced(
             ("cluster", cluster.to_string()),
             ("epochs", listed.collect::<Vec<_>>().join(",")),
         ])?;
-        for (part, slice) in parts.iter_mut().zip(slices(&content, &ranges)) {
-            part.slices.push(slice);
+        for (own, slice) in slices_by_epoch.iter_mut().zip(slices(&content, &ranges)) {
+            own.push(slice);
         }
         files.push(format::named(prefix, table, content.into()));
     }
+
+    let part = |(archived, slices): (&ArchivedEpoch, Vec<Slice>)| GroupPart {
+        slices: slices.into(),
+        extent: Extent::of(archived),
+    };
+    let parts = epochs.iter().zip(slices_by_epoch).map(part).collect();
     Ok(Encoded { files, parts })
 }
 

@@ -3,7 +3,8 @@
 //! Each node decides for itself what to archive ([`ledger::state::archive`]); its responses, seals and
 //! signatures don't depend on it. The [`archiver`] writes an epoch as two Parquet tables ([`mod@format`]),
 //! most often in the files of a [`group`], and evicts it once they are durable. An epoch is loaded before an
-//! entry that needs it is applied ([`Archive::load`]), or cached for readers ([`Archive::show`]).
+//! entry that needs it is applied ([`Archive::load`]), or cached for readers ([`Archive::show`]). After a
+//! correction, the [`rewriter`] replaces the files of a small group.
 //!
 //! The ledger and snapshots refer only to durable files, and every read is checked against a SHA-256. A
 //! damaged file is fetched from another node; meanwhile reads of its epoch are refused and an entry that
@@ -31,6 +32,7 @@ pub(crate) mod meter_shape;
 mod metered;
 pub(crate) mod observations;
 mod pass;
+mod rewriter;
 mod source;
 
 use std::collections::BTreeMap;
@@ -48,6 +50,7 @@ use tokio::sync::{Notify, mpsc, oneshot, watch};
 use self::compact_cache::CompactCache;
 use self::content::Content;
 pub(crate) use self::file_names::is_own_file;
+use self::rewriter::RewriteSchedule;
 use self::source::Source;
 pub(crate) use self::source::attachment;
 use crate::base::config::Archiving;
@@ -97,6 +100,9 @@ pub(crate) struct Archive {
     loads: AtomicU64,
     thaws: AtomicU64,
     waits: AtomicU64,
+    rewrites: AtomicU64,
+    supplements: AtomicU64,
+    rewrite_schedule: Mutex<RewriteSchedule>,
     compact_tables: CompactCache,
     /// Cached energy exchanges. Charts request them repeatedly.
     exchanged: Mutex<BTreeMap<ExchangeKey, (i128, i128)>>,
@@ -106,12 +112,15 @@ pub(crate) struct Archive {
 struct ExchangeKey {
     epoch: Epoch,
     asset: u32,
-    /// The digest of the epoch's last table of statements. Its rows in a group never change.
+    /// The digest of the epoch's last table of statements, which a correction replaces or adds.
     table: Digest,
 }
 
 /// The approximate archived size of a statement and its share of the seals, in bytes.
 pub(crate) const ARCHIVED_STATEMENT_BYTES: u64 = 64;
+
+/// What writing an epoch to files of its own counts towards a snapshot. The files cost more than their size.
+const WRITTEN_EPOCH_BYTES: u64 = 8 << 10;
 
 /// The capacity of the exchange cache, in entries.
 const REMEMBERED: usize = 10_000;
@@ -138,6 +147,10 @@ pub struct ArchiveStatus {
     pub thaws: u64,
     /// The number of entry batches that waited for an eviction since startup.
     pub waits: u64,
+    /// The number of times since startup that a corrected group was written again.
+    pub rewrites: u64,
+    /// The number of supplements written since startup.
+    pub supplements: u64,
     /// The number of damaged or missing files not yet fetched from another node.
     pub damaged: u64,
     /// The number of files fetched again from another node since startup.
@@ -178,6 +191,9 @@ impl Archive {
             loads: AtomicU64::new(0),
             thaws: AtomicU64::new(0),
             waits: AtomicU64::new(0),
+            rewrites: AtomicU64::new(0),
+            supplements: AtomicU64::new(0),
+            rewrite_schedule: Mutex::default(),
             compact_tables: CompactCache::default(),
             exchanged: Mutex::default(),
         }
@@ -208,6 +224,8 @@ impl Archive {
             loads: self.loads.load(Ordering::Relaxed),
             thaws: self.thaws.load(Ordering::Relaxed),
             waits: self.waits.load(Ordering::Relaxed),
+            rewrites: self.rewrites.load(Ordering::Relaxed),
+            supplements: self.supplements.load(Ordering::Relaxed),
         }
     }
 
@@ -230,7 +248,7 @@ impl Archive {
         self.leave(ledger);
         let loaded = self.loaded.swap(false, Ordering::AcqRel);
         let planned = self.planned.swap(false, Ordering::AcqRel);
-        if certified || planned || loaded {
+        if certified || planned || loaded || ledger.has_supplements_to_merge() {
             self.wake_archiver(ledger);
         }
     }
@@ -314,8 +332,8 @@ impl Archive {
         }
     }
 
-    /// The number of epochs that got files of their own since the last call. A restart writes them again
-    /// unless a snapshot has them.
+    /// What the files of single epochs and of rewrites since the last call count towards a snapshot, in
+    /// bytes. Without one, a restart writes them again, and the files that they replace stay.
     pub(crate) fn take_written(&self) -> u64 {
         self.written.swap(0, Ordering::Relaxed)
     }

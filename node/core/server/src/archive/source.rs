@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use ledger::state::archive::{ArchiveFile, Slice};
+use ledger::state::archive::{ArchiveFile, GroupPart, Slice};
 use ledger::{Digest, Epoch, Ledger};
 use raft::{Attachment, AttachmentError, AttachmentReader, Attachments};
 
@@ -29,9 +29,15 @@ impl Source {
     /// The tables of an archived epoch that is not cached: statements and seals, then those of its
     /// supplement.
     pub(super) fn all(ledger: &Ledger, epoch: Epoch) -> Option<Vec<Source>> {
-        let group = ledger.group_of(epoch);
-        let slices = group.map_or(&[][..], |(_, part)| &part.slices);
-        let is_compact = group.is_some_and(|(files, part)| part.is_compact(files));
+        let files = ledger.uncached_files(epoch)?;
+        let part = ledger.group_of(epoch).map(|(_, part)| part);
+        Some(Source::within(files, epoch, part.as_ref()))
+    }
+
+    /// An epoch's tables in these files. They begin with those of its group, if it has a `part` in one.
+    pub(super) fn within(files: &[ArchiveFile], epoch: Epoch, part: Option<&GroupPart>) -> Vec<Source> {
+        let slices = part.map_or(&[][..], |part| &part.slices);
+        let is_compact = part.is_some_and(|part| part.is_compact(files));
 
         let source = |(place, file): (usize, &ArchiveFile)| Source {
             file: file.clone(),
@@ -41,14 +47,7 @@ impl Source {
                 Some(slice) => Part::Slice(*slice),
             },
         };
-        Some(
-            ledger
-                .uncached_files(epoch)?
-                .iter()
-                .enumerate()
-                .map(source)
-                .collect(),
-        )
+        files.iter().enumerate().map(source).collect()
     }
 
     /// Like [`Source::all`], but only the tables of statements. Those of seals are several times as large.

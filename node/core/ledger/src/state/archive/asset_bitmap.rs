@@ -42,6 +42,19 @@ impl AssetBitmap {
         matches!(self.pages.get(page), Some(Some(page)) if page[word] & bit != 0)
     }
 
+    /// The assets, ascending.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = Handle> {
+        let words = self
+            .pages
+            .iter()
+            .flat_map(|page| page.as_deref().unwrap_or(&[0; WORDS]));
+        let used = (0..).step_by(64).zip(words).filter(|(_, word)| **word != 0);
+        used.flat_map(|(first, word): (Handle, &u64)| {
+            let bits = (0..64).filter(move |bit| word >> bit & 1 == 1);
+            bits.map(move |bit| first + bit)
+        })
+    }
+
     /// Shares the pages that are identical in `other`.
     pub(crate) fn share(&mut self, other: &AssetBitmap) {
         for (page, theirs) in self.pages.iter_mut().zip(&other.pages) {
@@ -99,6 +112,7 @@ mod tests {
     fn bitmap_pages_equal_to_those_of_the_previous_epoch_are_shared() {
         let first = AssetBitmap::of([1, 5_000, 9_000]);
         let second = AssetBitmap::of([1, 5_000, 9_000, 5_001]);
+        assert!(second.iter().eq([1, 5_000, 5_001, 9_000]));
         let mut out = Encoder::new();
         first.encode(None, &mut out);
         second.encode(Some(&first), &mut out);

@@ -1,40 +1,45 @@
-//! The order in which cached epochs are dropped.
+//! The archived epochs that are cached for readers, and the order in which they are dropped.
 
+use super::epoch::ArchivedEpoch;
 use crate::base::units::Epoch;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 
-/// The cached epochs with their numbers of statements, oldest entry first.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CacheQueue {
-    epochs: VecDeque<(Epoch, usize)>,
+    epochs: BTreeMap<Epoch, Arc<ArchivedEpoch>>,
+    /// The epochs with their numbers of statements, oldest entry first.
+    order: VecDeque<(Epoch, usize)>,
     /// The running sum, because a small community's whole year fits into the cache.
     statements: usize,
 }
 
 impl CacheQueue {
-    /// Adds an epoch that isn't queued.
-    pub(crate) fn push(&mut self, epoch: Epoch, statements: usize) {
-        self.epochs.push_back((epoch, statements));
-        self.statements += statements;
+    pub(crate) fn get(&self, epoch: Epoch) -> Option<&Arc<ArchivedEpoch>> {
+        self.epochs.get(&epoch)
     }
 
-    pub(crate) fn remove(&mut self, epoch: Epoch) {
-        if let Some(position) = self.epochs.iter().position(|(cached, _)| *cached == epoch) {
-            self.remove_at(position);
-        }
+    /// Adds an epoch that isn't cached.
+    pub(crate) fn push(&mut self, archived: Arc<ArchivedEpoch>, statements: usize) {
+        self.order.push_back((archived.epoch, statements));
+        self.statements += statements;
+        self.epochs.insert(archived.epoch, archived);
+    }
+
+    pub(crate) fn remove(&mut self, epoch: Epoch) -> Option<Arc<ArchivedEpoch>> {
+        let archived = self.epochs.remove(&epoch)?;
+        let position = self.order.iter().position(|(cached, _)| *cached == epoch)?;
+        let (_, statements) = self.order.remove(position)?;
+        self.statements -= statements;
+        Some(archived)
     }
 
     /// Removes the oldest entry if there are more than `max` statements. The newest always stays.
-    pub(crate) fn pop_beyond(&mut self, max: usize) -> Option<Epoch> {
-        if self.epochs.len() < 2 || self.statements <= max {
+    pub(crate) fn pop_beyond(&mut self, max: usize) -> Option<Arc<ArchivedEpoch>> {
+        if self.order.len() < 2 || self.statements <= max {
             return None;
         }
-        self.remove_at(0)
-    }
-
-    fn remove_at(&mut self, position: usize) -> Option<Epoch> {
-        let (epoch, statements) = self.epochs.remove(position)?;
-        self.statements -= statements;
-        Some(epoch)
+        let (oldest, _) = *self.order.front()?;
+        self.remove(oldest)
     }
 }

@@ -140,6 +140,19 @@ impl ArchivedEpoch {
         })
     }
 
+    /// Whether a later version of this epoch begins with all its statements and seals.
+    pub(crate) fn is_beginning_of(&self, later: &ArchivedEpoch) -> bool {
+        let is_same_row = |(own, other): (Row, Row)| own == other && self.label(&own) == later.label(&other);
+        let has_seal = |(asset, record, _): (u32, &SealRecord, _)| {
+            let journal = later.book.journals.get(asset);
+            journal.is_some_and(|journal| journal.seals().get(record.seal.version as usize) == Some(record))
+        };
+
+        self.len() <= later.len()
+            && self.rows().zip(later.rows()).all(is_same_row)
+            && self.borrowed_seals().all(has_seal)
+    }
+
     /// The blocks whose leaves don't follow from this epoch's seals, with all their leaves.
     pub fn shared_blocks(&self) -> impl Iterator<Item = (u64, &Arc<[Digest]>)> {
         let cleared = BTreeSet::from_iter(self.clearings().map(|record| record.index));

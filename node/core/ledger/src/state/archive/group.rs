@@ -1,16 +1,17 @@
 //! Groups: neighbouring epochs that share one pair of files.
 //!
-//! A group's files are written once and never replaced. Statements and seals are only ever appended to an
-//! epoch, so the files stay correct after a late value; what the epoch gains is stored in a *supplement*, a
-//! pair of files of its own.
+//! Statements and seals are only ever appended to an epoch, so a group's files stay correct after a late
+//! value. A small group is then written again. A large one keeps its files, and what the epoch gains is
+//! stored in a *supplement*, a pair of files of its own.
 
 use super::epoch::ArchivedEpoch;
 use super::file::ArchiveFile;
-use crate::base::canonical::{Canonical, Decoder, Encoder, canonical_struct};
+use crate::base::canonical::canonical_struct;
+use crate::base::epoch_set::EpochSet;
+use crate::base::run_map::RunMap;
 use crate::base::units::Epoch;
 use crate::crypto::digest::{Digest, digest};
 use crate::state::journal::Book;
-use crate::state::snapshot::{SnapshotError, inconsistent};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -46,7 +47,7 @@ pub struct Extent {
     /// The index of the newest block with a seal of the epoch.
     pub block: u64,
     /// The digest of [`ArchivedEpoch::rest`].
-    rest: Digest,
+    pub(super) rest: Digest,
 }
 
 canonical_struct!(Extent {
@@ -80,12 +81,10 @@ impl Extent {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupPart {
     /// The epoch's location: one slice for each file.
-    pub slices: Vec<Slice>,
+    pub slices: Arc<[Slice]>,
     /// The extent of the epoch that the group's files contain.
     pub extent: Extent,
 }
-
-canonical_struct!(GroupPart { slices, extent });
 
 impl GroupPart {
     /// Whether the group with these files is compact. A group has several epochs, so no other slice is a
@@ -108,13 +107,40 @@ pub enum ArchiveTask {
 /// The epochs of a group as they were when it was planned.
 pub(crate) type Planned = Vec<(Epoch, Arc<Book>)>;
 
+/// A group that is written.
+#[derive(Clone, Debug)]
+pub(crate) struct Group {
+    pub(crate) files: Arc<[ArchiveFile]>,
+    /// Its last epoch. Other groups may have some of the epochs before that.
+    pub(super) last: Epoch,
+}
+
+/// Where an epoch is in a group's files. That is the same for all epochs of a compact group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Placement {
+    /// The group's first epoch.
+    pub(super) group: Epoch,
+    pub(super) slices: Arc<[Slice]>,
+}
+
+impl Placement {
+    fn part(&self, extent: Extent) -> GroupPart {
+        GroupPart {
+            slices: Arc::clone(&self.slices),
+            extent,
+        }
+    }
+}
+
 /// The groups that are written or planned.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Groups {
-    /// The files of each written group.
-    pub(crate) files: Vec<Vec<ArchiveFile>>,
-    /// The epochs of written groups, archived or in memory, with their group's position in `files`.
-    pub(crate) parts: BTreeMap<Epoch, (u32, GroupPart)>,
+    /// The written groups, by their first epochs.
+    pub(crate) written: BTreeMap<Epoch, Group>,
+    /// The epochs of written groups, archived or in memory.
+    pub(crate) parts: RunMap<Placement, Extent>,
+    /// The archived epochs of small groups that have a supplement. Snapshots omit this index.
+    pub(crate) supplemented: EpochSet,
     /// Epochs in memory that join no further group, and are evicted whenever they can be.
     pub(crate) released: BTreeSet<Epoch>,
     /// Groups to be written, oldest first. Snapshots omit them; a restored ledger plans them again.
@@ -143,35 +169,45 @@ pub(crate) struct Correctable {
 
 impl Groups {
     /// The files of an epoch's group and its part of them.
-    pub(crate) fn of(&self, epoch: Epoch) -> Option<(&[ArchiveFile], &GroupPart)> {
-        let (group, part) = self.parts.get(&epoch)?;
-        Some((self.files.get(*group as usize)?, part))
+    pub(crate) fn of(&self, epoch: Epoch) -> Option<(&[ArchiveFile], GroupPart)> {
+        let (placement, extent) = self.parts.get(epoch)?;
+        Some((
+            &self.written.get(&placement.group)?.files,
+            placement.part(*extent),
+        ))
     }
 
-    pub(crate) fn encode(&self, out: &mut Encoder) {
-        self.files.encode(out);
-        self.parts.encode(out);
-        self.released.encode(out);
+    /// The first epoch of the group that has this one.
+    pub(crate) fn first_with(&self, epoch: Epoch) -> Option<Epoch> {
+        self.parts.get(epoch).map(|(placement, _)| placement.group)
     }
 
-    pub(crate) fn decode(from: &mut Decoder<'_>) -> Result<Groups, SnapshotError> {
-        let groups = Groups {
-            files: Canonical::decode(from)?,
-            parts: Canonical::decode(from)?,
-            released: Canonical::decode(from)?,
-            ..Groups::default()
-        };
-        let inside = |(file, slice): (&ArchiveFile, &Slice)| {
-            slice.table_bytes <= slice.bytes && slice.offset.saturating_add(slice.bytes) <= file.bytes
-        };
-        let fits = |(files, part): (&[ArchiveFile], &GroupPart)| {
-            files.len() == part.slices.len() && files.iter().zip(&part.slices).all(inside)
-        };
-        let valid = |epoch: &Epoch| groups.of(*epoch).is_some_and(fits);
-        if groups.parts.keys().all(valid) {
-            Ok(groups)
-        } else {
-            Err(inconsistent("groups of archived epochs"))
+    /// The epochs of the group that begins with `first`, ascending.
+    pub(crate) fn members(&self, first: Epoch) -> impl Iterator<Item = (Epoch, GroupPart)> {
+        let last = self.written.get(&first).map_or(first, |group| group.last);
+        self.parts
+            .range(first..=last)
+            .filter(move |(_, placement, _)| placement.group == first)
+            .map(|(epoch, placement, extent)| (epoch, placement.part(*extent)))
+    }
+
+    /// Records that these ascending epochs share their files. It does nothing if there are none.
+    pub(crate) fn add(&mut self, files: Arc<[ArchiveFile]>, parts: impl Iterator<Item = (Epoch, GroupPart)>) {
+        let mut first = None;
+        for (epoch, GroupPart { slices, extent }) in parts {
+            let group = *first.get_or_insert(epoch);
+            self.parts.insert(epoch, Placement { group, slices }, extent);
+
+            let files = Arc::clone(&files);
+            self.written.insert(group, Group { files, last: epoch });
         }
+    }
+
+    /// Forgets the group that begins with `first`.
+    pub(crate) fn remove(&mut self, first: Epoch) {
+        for (epoch, _) in Vec::from_iter(self.members(first)) {
+            self.parts.remove(epoch);
+        }
+        self.written.remove(&first);
     }
 }

@@ -13,12 +13,15 @@
 //! [`crate::Ledger::plan_archive`] decides when epochs are evicted, and which of them share their files as a
 //! group.
 //!
-//! Memory then holds the names of the files and a bitmap of the assets with a journal (pages of 4096 bits,
-//! shared between epochs). A block's Merkle leaves are dropped with the last epoch that has seals in it;
-//! headers and signatures stay. The server owns the files and their format.
+//! Memory then holds one reference for each run of epochs with the same files and assets, which is a day if
+//! that is small. It has the names of the files and a bitmap of the assets with a journal (pages of 4096
+//! bits, shared between runs). Only an epoch's digest, which checkpoints cover, and its [`Extent`] are its own.
+//! A block's Merkle leaves are dropped with the last epoch that has seals in it; headers and signatures stay.
+//! The server owns the files and their format.
 
 mod asset_bitmap;
 mod cache_queue;
+mod encoding;
 mod epoch;
 mod file;
 mod group;
@@ -32,12 +35,12 @@ pub use group::{ArchiveTask, Extent, GroupPart, Slice};
 
 pub(crate) use self::asset_bitmap::AssetBitmap;
 pub(crate) use self::group::{Correctable, PlanInputs};
-use crate::base::canonical::{Canonical, Decoder, Encoder};
+use crate::base::run_map::RunMap;
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::state::journal::Book;
-use crate::state::snapshot::{SnapshotError, inconsistent};
 use std::collections::BTreeMap;
+use std::ops::RangeBounds;
 use std::sync::{Arc, Weak};
 
 /// Selects the epochs to evict.
@@ -112,34 +115,34 @@ impl MemoryUsage {
     }
 }
 
-/// The in-memory reference to an archived epoch.
-#[derive(Clone, Debug)]
+/// The in-memory reference to a run of archived epochs.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ArchivedEpochRef {
     pub(crate) files: Arc<[ArchiveFile]>,
     pub(crate) bitmap: AssetBitmap,
-    /// The digest of the epoch's book. Snapshots before rules 4 lack it.
-    pub(crate) digest: Option<Digest>,
-    /// The epoch's data, while it is cached for reading.
-    pub(crate) cached: Option<Arc<ArchivedEpoch>>,
 }
 
 impl ArchivedEpochRef {
-    /// Stores the list of a group's files once for neighbouring epochs.
-    pub(crate) fn share(files: Vec<ArchiveFile>, neighbour: Option<&ArchivedEpochRef>) -> Arc<[ArchiveFile]> {
-        match neighbour {
-            Some(neighbour) if *neighbour.files == *files => Arc::clone(&neighbour.files),
-            _ => files.into(),
+    /// Neighbours often have the same files, or many of the same assets, which are then kept only once.
+    pub(crate) fn sharing_with(mut self, neighbour: Option<&ArchivedEpochRef>) -> ArchivedEpochRef {
+        if let Some(neighbour) = neighbour {
+            self.bitmap.share(&neighbour.bitmap);
+            if self.files == neighbour.files {
+                self.files = Arc::clone(&neighbour.files);
+            }
         }
+        self
     }
 }
 
 /// All archived epochs.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Archive {
-    pub(crate) epochs: BTreeMap<Epoch, ArchivedEpochRef>,
+    /// Each epoch has the digest of its book, unless it comes from a snapshot before rules 4.
+    pub(crate) epochs: RunMap<ArchivedEpochRef, Option<Digest>>,
     pub(crate) cached: cache_queue::CacheQueue,
     /// Books that were loaded and haven't changed since, with their files.
-    pub(crate) clean: BTreeMap<Epoch, (Weak<Book>, Vec<ArchiveFile>)>,
+    pub(crate) clean: BTreeMap<Epoch, (Weak<Book>, Arc<[ArchiveFile]>)>,
     /// The number of archived seals of each block. A block's leaves are dropped once all its seals are
     /// archived.
     pub(crate) leaves: BTreeMap<u64, u32>,
@@ -151,13 +154,23 @@ pub(crate) struct Archive {
 
 impl Archive {
     pub(crate) fn cached(&self, epoch: Epoch) -> Option<&Arc<ArchivedEpoch>> {
-        self.epochs.get(&epoch)?.cached.as_ref()
+        self.cached.get(epoch)
+    }
+
+    /// The assets with a journal in an archived epoch.
+    pub(crate) fn assets_in(&self, epoch: Epoch) -> Option<&AssetBitmap> {
+        self.epochs.get(epoch).map(|(reference, _)| &reference.bitmap)
+    }
+
+    /// The archived epochs of a range, except those with only clearings.
+    pub(crate) fn booked_epochs(&self, range: impl RangeBounds<Epoch>) -> impl Iterator<Item = Epoch> {
+        let epochs = self.epochs.range(range);
+        epochs.filter_map(|(epoch, reference, _)| (!reference.bitmap.is_empty()).then_some(epoch))
     }
 
     pub(crate) fn contains(&self, epoch: Epoch) -> bool {
         // Most lookups are for an epoch newer than any archived one, so test that first.
-        let newest = self.epochs.last_key_value();
-        newest.is_some_and(|(newest, _)| epoch <= *newest) && self.epochs.contains_key(&epoch)
+        Some(epoch) <= self.epochs.last_epoch() && self.epochs.get(epoch).is_some()
     }
 
     /// Panics if the epoch is archived: booking into it without loading it would create a second, wrong book.
@@ -166,40 +179,5 @@ impl Archive {
             !self.contains(epoch),
             "epoch {epoch} is archived and was not loaded"
         );
-    }
-
-    pub(crate) fn encode(&self, out: &mut Encoder) {
-        out.count(self.epochs.len());
-        let mut before = None;
-        for (epoch, reference) in &self.epochs {
-            epoch.encode(out);
-            reference.files.encode(out);
-            reference.bitmap.encode(before.replace(&reference.bitmap), out);
-        }
-        self.leaves.encode(out);
-    }
-
-    pub(crate) fn decode(from: &mut Decoder<'_>) -> Result<Archive, SnapshotError> {
-        let mut archive = Archive::default();
-        for _ in 0..from.count()? {
-            let epoch = Epoch::decode(from)?;
-            let files = Canonical::decode(from)?;
-            let newest = archive.epochs.last_key_value();
-            if newest.is_some_and(|(newest, _)| *newest >= epoch) {
-                return Err(inconsistent("order of archived epochs"));
-            }
-            let before = newest.map(|(_, reference)| reference.bitmap.clone());
-            let mut bitmap = AssetBitmap::decode(before.as_ref(), from)?;
-            before.iter().for_each(|before| bitmap.share(before));
-            let reference = ArchivedEpochRef {
-                files: ArchivedEpochRef::share(files, newest.map(|(_, newest)| newest)),
-                bitmap,
-                digest: None,
-                cached: None,
-            };
-            archive.epochs.insert(epoch, reference);
-        }
-        archive.leaves = Canonical::decode(from)?;
-        Ok(archive)
     }
 }

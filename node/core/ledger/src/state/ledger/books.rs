@@ -213,13 +213,13 @@ impl Ledger {
     ) -> impl DoubleEndedIterator<Item = Epoch> {
         let epochs = self.archive.epochs.range(range);
         epochs
-            .filter(move |(_, reference)| reference.bitmap.contains(asset))
-            .map(|(epoch, _)| *epoch)
+            .filter(move |(_, reference, _)| reference.bitmap.contains(asset))
+            .map(|(epoch, ..)| epoch)
     }
 
     /// Whether the root has a journal in an archived epoch. No other journal can be open there.
     pub(crate) fn archived_root_open(&self, epoch: Epoch) -> bool {
-        let reference = self.archive.epochs.get(&epoch);
-        reference.is_some_and(|reference| reference.bitmap.contains(ROOT_HANDLE))
+        let assets = self.archive.assets_in(epoch);
+        assets.is_some_and(|assets| assets.contains(ROOT_HANDLE))
     }
 }

@@ -8,7 +8,7 @@
 //! window form one group, or several if they exceed the size bound. A group is due when its last epoch is old
 //! enough, or when too much is in memory, counting the seals that a large unsealed epoch will get.
 //!
-//! Correcting an archived epoch costs two files of its own. So the policy may keep a small window until it
+//! Correcting an archived epoch costs loading and writing it again. So the policy may keep a small window until it
 //! has left the sealing policy's correction window, or until another correction could make it too large for a
 //! compact table.
 
@@ -216,9 +216,9 @@ impl Ledger {
     /// for them beforehand lowers the peak of memory, and keeps archiving out of the way of sealing.
     fn expected_seals(&self) -> usize {
         // The result must not depend on whether this node has already archived a newer epoch.
-        let archived = self.archive.epochs.last_key_value().map(|(epoch, _)| epoch);
+        let archived = self.archive.epochs.last_epoch();
         let newest = self.epochs.iter().rev().take(EXPECTED_EPOCHS);
-        let unsealed = newest.take_while(|(epoch, book)| book.newest_block == 0 && Some(*epoch) > archived);
+        let unsealed = newest.take_while(|(epoch, book)| book.newest_block == 0 && Some(**epoch) > archived);
         let open = unsealed.map(|(_, book)| book.open.len()).max();
         open.unwrap_or(0) / EXPECTED_STEP * EXPECTED_STEP
     }
@@ -256,8 +256,7 @@ impl Ledger {
 
     /// The epoch from which age is counted: the newest with a booking, but none after the ledger's time.
     fn reference_epoch(&self) -> Option<u64> {
-        let archived = self.archive.epochs.last_key_value().map(|(epoch, _)| *epoch);
-        let newest = self.newest_epoch().max(archived)?;
+        let newest = self.newest_epoch().max(self.archive.epochs.last_epoch())?;
         Some(newest.get().min(self.now.get().checked_div(self.epoch_ms()?)?))
     }
 
@@ -267,7 +266,7 @@ impl Ledger {
 
     /// The next planned task that can be done now. It is returned again until it is done.
     pub fn next_archive_task(&self) -> Option<ArchiveTask> {
-        if let Some((epoch, _)) = self.evictable_released().next() {
+        if let Some((epoch, _)) = self.evictable_alone().next() {
             return Some(ArchiveTask::Epoch(epoch));
         }
 
@@ -277,7 +276,7 @@ impl Ledger {
     }
 
     /// The epochs that join no further group and can be evicted now, ascending.
-    fn evictable_released(&self) -> impl Iterator<Item = (Epoch, &Arc<Book>)> {
+    pub(super) fn evictable_released(&self) -> impl Iterator<Item = (Epoch, &Arc<Book>)> {
         let released = &self.archive.groups.released;
         self.epochs
             .closed()
@@ -286,10 +285,17 @@ impl Ledger {
             .filter(|(_, book)| self.can_evict(book))
     }
 
+    /// Those of them that don't wait for a rewrite of their group.
+    fn evictable_alone(&self) -> impl Iterator<Item = (Epoch, &Arc<Book>)> {
+        let rewrites_groups = self.rewrites_groups();
+        self.evictable_released()
+            .filter(move |(epoch, _)| !(rewrites_groups && self.has_outdated_small_group(*epoch)))
+    }
+
     /// Shares the data of all epochs that [`ArchiveTask::Epoch`] would name in turn. They are not scanned
     /// yet.
     pub fn released_epochs(&self) -> impl Iterator<Item = ArchivedEpoch> {
-        self.evictable_released()
+        self.evictable_alone()
             .map(|(epoch, book)| ArchivedEpoch::new(epoch, Arc::clone(book)))
     }
 
@@ -323,26 +329,21 @@ impl Ledger {
         files: Vec<ArchiveFile>,
         parts: Vec<GroupPart>,
     ) -> bool {
-        let Ok(group) = u32::try_from(self.archive.groups.files.len()) else {
-            return false;
-        };
         if !self.is_next_group(epochs) || parts.len() != epochs.len() {
             return false;
         }
 
         let groups = &mut self.archive.groups;
         groups.planned.pop_front();
-        groups.files.push(files);
-        for (archived, part) in epochs.iter().zip(parts) {
-            groups.parts.insert(archived.epoch, (group, part));
-            groups.released.insert(archived.epoch);
-        }
+        let numbers = epochs.iter().map(ArchivedEpoch::epoch);
+        groups.released.extend(numbers.clone());
+        groups.add(files.into(), numbers.zip(parts));
         true
     }
 
     /// The files of an epoch's group and its part of them. An archived epoch's files start with these; any
     /// others are its supplement.
-    pub fn group_of(&self, epoch: Epoch) -> Option<(&[ArchiveFile], &GroupPart)> {
+    pub fn group_of(&self, epoch: Epoch) -> Option<(&[ArchiveFile], GroupPart)> {
         self.archive.groups.of(epoch)
     }
 

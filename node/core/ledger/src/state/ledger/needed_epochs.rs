@@ -90,7 +90,7 @@ impl Ledger {
         let last = to.get().checked_sub(1).and_then(epoch);
         let range = epoch(from.get()).zip(last).filter(|(from, last)| from <= last);
         let epochs = range.map(|(from, to)| self.archive.epochs.range(from..=to));
-        epochs.into_iter().flatten().map(|(epoch, _)| *epoch)
+        epochs.into_iter().flatten().map(|(epoch, ..)| epoch)
     }
 
     /// The archived epochs that an action touches.

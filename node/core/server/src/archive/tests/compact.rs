@@ -16,7 +16,7 @@ use crate::archive::content::{CompactTable, Content};
 use crate::archive::source::Source;
 use crate::bill::{Draft, Period, Query};
 
-fn compact_node(after_epochs: u64) -> Node {
+pub(super) fn compact_node(after_epochs: u64) -> Node {
     let mut node = Node::new(Archiving {
         after_epochs,
         ..Archiving::default()

@@ -56,6 +56,7 @@ impl Node {
     async fn archived_layout(&self) -> Vec<String> {
         self.archive().await;
         if self.path("").exists() {
+            self.sweep();
             self.layout()
         } else {
             Vec::new()
@@ -96,7 +97,7 @@ async fn a_small_day_is_archived_once_with_its_corrections_when_it_leaves_the_wi
     check_files(&node, &node).expect("its own files");
 
     node.book(193, 5).await;
-    assert_eq!(node.archived_layout().await, ["96-99", "192-195", "193-late"]);
+    assert_eq!(node.archived_layout().await, ["96-99", "192-195"]);
     check_files(&node, &node).expect("its own files");
 }
 
@@ -129,11 +130,12 @@ async fn neither_restarts_nor_a_slow_archiver_change_the_files_or_the_state() {
             }
         }
         node.archive().await;
+        node.sweep();
         node
     }
 
     let reference = history(None, true, 50_000).await;
-    assert_eq!(reference.layout(), ["192-195", "194-late", "288-291", "289-late"]);
+    assert_eq!(reference.layout(), ["192-195", "288-291"]);
     let files = reference.files();
     let state = history(None, true, 0).await.whole_state().await;
     assert_eq!(reference.whole_state().await, state, "waiting changes no result");

@@ -9,6 +9,7 @@ use raft::{Attachments, Disk as _, FileDisk};
 
 use super::groups::Node;
 use super::{EAGER, epoch, seal, settle};
+use crate::archive::WRITTEN_EPOCH_BYTES;
 
 #[tokio::test]
 async fn a_batch_syncs_the_directory_once_and_has_the_files_of_single_corrections() {
@@ -34,7 +35,7 @@ async fn a_batch_syncs_the_directory_once_and_has_the_files_of_single_correction
         let before = disk.work().syncs;
         batched.archive().await;
         assert_eq!(disk.work().syncs - before, 2 * 7 + 1);
-        assert_eq!(batched.archive.take_written(), 7);
+        assert_eq!(batched.archive.take_written(), 7 * WRITTEN_EPOCH_BYTES);
         assert_eq!(batched.archive.status().epochs, 13);
         assert_eq!(batched.files(), single.files());
     }

@@ -1,8 +1,9 @@
-//! Epochs share their files, and late values add to them without rewriting them.
+//! Epochs share their files, and late values add to them where groups aren't written again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use bytes::Bytes;
 use ledger::{Action, Body, Ledger};
@@ -11,6 +12,7 @@ use tokio::sync::watch;
 
 use super::{Archive, Archiving, Solo, archive_of, asset, columns, epoch, place, seal, settle, settle_many};
 use crate::archive::file_set::FileSet;
+use crate::archive::rewriter::RewriteSchedule;
 
 /// A ledger with an archive.
 pub(super) struct Node {
@@ -27,6 +29,7 @@ impl Node {
             directory.path(),
         );
         archive.limits = limits;
+        archive.rewrite_schedule = RewriteSchedule::waiting(Duration::ZERO).into();
         Node {
             solo,
             archive,
@@ -73,6 +76,16 @@ impl Node {
     pub(super) async fn archive(&self) {
         let (_sender, ready) = watch::channel(Some(0));
         self.archive.archive_all(&ready).await.expect("a disk");
+    }
+
+    /// Deletes the files that have been replaced, as a snapshot does.
+    pub(super) fn sweep(&self) {
+        let ledger = self.archive.ledger.read();
+        for name in self.files() {
+            if ledger.files().all(|file| file.name != name) {
+                std::fs::remove_file(self.path(&name)).expect("a disk");
+            }
+        }
     }
 
     /// Seals one epoch after the other, with an archiver that keeps up.

@@ -4,6 +4,7 @@ mod compact;
 mod correctable;
 mod corrections;
 mod groups;
+mod rewrites;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -113,7 +113,7 @@ fn apply_and_archive(both: &mut Both, at: Timestamp, action: Action) {
             digest: Digest::ZERO,
         };
         let parts = epochs.iter().map(|one| GroupPart {
-            slices: vec![slice; 2],
+            slices: [slice; 2].into(),
             extent: Extent::of(one),
         });
         assert!(both.ledger.add_group(&epochs, Vec::new(), parts.collect()));

@@ -1,0 +1,219 @@
+//! Replaces the files of a small group after corrections.
+//!
+//! The corrected epochs come from memory. The others are copied from the old files, which stay until the next
+//! snapshot. While those can't be read, the corrected epochs stay in memory too.
+
+mod schedule;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use ledger::state::archive::ArchivedEpoch;
+use ledger::state::ledger::{Member, MemberState, OldGroup, Piece, pieces_of};
+use ledger::{ClusterId, Epoch};
+use raft::{AttachmentError, AttachmentGuard, AttachmentReader, Priority};
+use tokio::time::Instant;
+
+pub(super) use self::schedule::RewriteSchedule;
+use super::Archive;
+use super::format::{self, Grouped, Names};
+use super::group::{self, Encoded};
+use super::source::Source;
+use crate::runtime::status;
+
+/// A rewrite takes milliseconds and frees memory, so it doesn't wait for an idle processor.
+const PACE: Priority = Priority::Beside;
+
+impl Archive {
+    /// Writes the group that begins with this epoch again, and evicts those of its epochs that allow it.
+    pub(super) async fn rewrite_group(&self, first: Epoch) -> io::Result<()> {
+        let Some((old, _held)) = self.hold_group(first) else {
+            return Ok(());
+        };
+
+        let mut evictable = self.scan(evictable_members(&old), PACE).await?;
+        {
+            // A snapshot that has archived these epochs has also dropped their leaves.
+            let ledger = status::read(&self.ledger);
+            if !ledger.still_has(&old) {
+                return Ok(());
+            }
+            ledger.add_shared_leaves(&mut evictable);
+        }
+
+        // A restart forgets which of the loaded epochs are unchanged.
+        if is_up_to_date(&old, &evictable) {
+            let files = vec![old.files.to_vec(); evictable.len()];
+            self.evict(evictable.into(), files).await;
+            return Ok(());
+        }
+
+        let mut epochs = match self.copy_members(&old).await {
+            Ok(copies) => copies,
+            // A failed disk stops the replica by itself, and a damaged file is being fetched.
+            Err(error) => {
+                if self.rewrite_schedule.lock().postpone(first, Instant::now()) {
+                    tracing::warn!(%first, %error, "can't write a corrected group again; will retry");
+                }
+                return Ok(());
+            }
+        };
+        epochs.extend(evictable.iter().cloned());
+        epochs.sort_by_key(ArchivedEpoch::epoch);
+
+        let mut held = Vec::new();
+        let pieces = self.write_pieces(epochs.into(), &mut held).await?;
+        self.replace_and_evict(&old, pieces, evictable).await;
+        Ok(())
+    }
+
+    /// Takes the guard under the ledger's lock, while the ledger still refers to the files.
+    fn hold_group(&self, first: Epoch) -> Option<(OldGroup, AttachmentGuard)> {
+        let ledger = status::read(&self.ledger);
+        let old = ledger.old_group(first)?;
+        let tables = Vec::from_iter(old.members.iter().flat_map(|member| tables_to_copy(&old, member)));
+
+        let files = old.files.iter().chain(tables.iter().map(|table| &table.file));
+        let held = self.attachments.hold(files.map(|file| file.name.clone()));
+        Some((old, held))
+    }
+
+    /// Reads the epochs that don't come from memory, and checks them against the ledger. New files would
+    /// otherwise give wrong rows a right checksum.
+    async fn copy_members(&self, old: &OldGroup) -> Result<Vec<ArchivedEpoch>, AttachmentError> {
+        let mut read = Vec::new();
+        for member in &old.members {
+            let tables = tables_to_copy(old, member);
+            if !tables.is_empty() {
+                read.push((member, self.read(&tables, AttachmentReader::Guest).await?));
+            }
+        }
+
+        let bounds = status::read(&self.ledger).bounds();
+        raft::block_in_place_if(!read.is_empty(), || {
+            let mut copies = Vec::new();
+            for (member, contents) in read {
+                let copy = format::decode(member.epoch, bounds, &contents)?;
+
+                // No digest covers the earlier version of an open epoch, but its extent does so for the rest.
+                let is_open = matches!(member.state, MemberState::Open(_));
+                if !member.matches(&copy) || (is_open && !has_all_of(old, member, &copy)) {
+                    let why = format!(
+                        "the files of epoch {} differ from what the ledger recorded",
+                        member.epoch
+                    );
+                    return Err(io::Error::other(why).into());
+                }
+                copies.push(copy);
+            }
+
+            status::read(&self.ledger)
+                .check_leaves(&copies)
+                .map_err(io::Error::other)?;
+            Ok(copies)
+        })
+    }
+
+    /// Writes ascending epochs durably, as one group unless they have outgrown that.
+    async fn write_pieces(
+        &self,
+        epochs: Arc<[ArchivedEpoch]>,
+        held: &mut Vec<AttachmentGuard>,
+    ) -> io::Result<Vec<Piece>> {
+        let names = Arc::new(self.names(&epochs, PACE).await?);
+
+        let mut pieces = Vec::new();
+        for range in pieces_of(&epochs) {
+            let numbers = Vec::from_iter(epochs[range.clone()].iter().map(ArchivedEpoch::epoch));
+            let is_compact = status::read(&self.ledger).is_compact_group(&epochs[range.clone()]);
+            let epochs = Arc::clone(&epochs);
+            let names = Arc::clone(&names);
+            let cluster = self.cluster;
+            let encode = move || encode_piece(&epochs[range], is_compact, cluster, &names);
+            let encoded = raft::spawn_background(PACE, encode).await??;
+
+            let files = self.write(encoded.files, held).await?;
+            let bytes = files.iter().map(|file| file.bytes).sum();
+            self.written.fetch_add(bytes, Ordering::Relaxed);
+            pieces.push(Piece {
+                epochs: numbers,
+                files,
+                parts: encoded.parts,
+            });
+        }
+        Ok(pieces)
+    }
+
+    async fn replace_and_evict(&self, old: &OldGroup, pieces: Vec<Piece>, evictable: Vec<ArchivedEpoch>) {
+        let mut files_by_epoch = BTreeMap::new();
+        for piece in &pieces {
+            files_by_epoch.extend(piece.epochs.iter().map(|epoch| (*epoch, &piece.files)));
+        }
+        let files = evictable
+            .iter()
+            .map(|archived| files_by_epoch[&archived.epoch()].clone());
+        let files = files.collect();
+
+        if raft::block_in_place(|| self.ledger.write().replace_group(old, pieces)) {
+            self.rewrites.fetch_add(1, Ordering::Relaxed);
+            let evicted = self.evict(evictable.into(), files).await;
+            tracing::debug!(epochs = old.members.len(), evicted, "wrote a group again");
+        }
+    }
+}
+
+fn evictable_members(old: &OldGroup) -> Vec<ArchivedEpoch> {
+    let evictable = |member: &Member| match &member.state {
+        MemberState::Evictable(archived) => Some(archived.clone()),
+        MemberState::Open(_) | MemberState::Archived { .. } => None,
+    };
+    old.members.iter().filter_map(evictable).collect()
+}
+
+/// The tables that a member is copied from; none if it comes from memory.
+fn tables_to_copy(old: &OldGroup, member: &Member) -> Vec<Source> {
+    let files = match &member.state {
+        MemberState::Evictable(_) => return Vec::new(),
+        MemberState::Open(_) => &old.files,
+        MemberState::Archived { files, .. } => files,
+    };
+    Source::within(files, member.epoch, Some(&member.part))
+}
+
+/// Whether a rewrite would give the same files. `evictable` has those members, scanned.
+fn is_up_to_date(old: &OldGroup, evictable: &[ArchivedEpoch]) -> bool {
+    let mut scanned = evictable.iter();
+    for member in &old.members {
+        let is_complete = match &member.state {
+            MemberState::Evictable(_) => scanned.next().is_some_and(|book| has_all_of(old, member, book)),
+            MemberState::Open(_) => true,
+            MemberState::Archived { files, .. } => *files == old.files,
+        };
+        if !is_complete {
+            return false;
+        }
+    }
+    true
+}
+
+/// Whether the old files have just this version of a member.
+fn has_all_of(old: &OldGroup, member: &Member, version: &ArchivedEpoch) -> bool {
+    Grouped::of(&old.files, &member.part).has_all_of(version)
+}
+
+fn encode_piece(
+    epochs: &[ArchivedEpoch],
+    is_compact: bool,
+    cluster: ClusterId,
+    names: &Names,
+) -> io::Result<Encoded> {
+    let [single] = epochs else {
+        return group::encode(epochs, is_compact, cluster, names);
+    };
+    Ok(Encoded {
+        files: format::encode(single, None, cluster, names)?,
+        parts: Vec::new(),
+    })
+}
