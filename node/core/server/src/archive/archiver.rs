@@ -142,7 +142,12 @@ impl Archive {
                 }
 
                 let group = ledger.group_of(archived.epoch());
-                files.push(group.map(|(files, _)| files.to_vec()).unwrap_or_default());
+                files.push(
+                    group
+                        .as_ref()
+                        .map(|(files, _)| files.to_vec())
+                        .unwrap_or_default(),
+                );
                 let grouped = group.map(|(files, part)| Grouped::of(files, &part));
                 unwritten.push(Unwritten { position, grouped });
             }
