@@ -1,7 +1,7 @@
 //! One action for a range of epochs does what an action for each would do, and stops where the rules say.
 
 use crate::common::{ADMIN, Cluster, key, node_key, script};
-use ledger::{Action, Body, Epoch, EpochRange, Event, Ledger, Outcome, Refusal, SealPolicy};
+use ledger::{Action, Body, Epoch, EpochRange, Event, Ledger, Limit, Outcome, Refusal, SealPolicy};
 
 fn range(first: u64, last: u64) -> Action {
     let [first, last] = [first, last].map(|number| Epoch::new(number).expect("an epoch"));
@@ -142,5 +142,30 @@ fn from_rules_6_a_node_seals_a_range_whose_epochs_are_all_due() {
     }
     for outcome in [by_node(6, None, 2), by_node(5, Some(true), 2)] {
         assert_eq!(outcome.refusal().map(Refusal::code), Some("unknown_signer"));
+    }
+}
+
+#[test]
+fn no_budget_limits_a_range_of_a_node() {
+    let mut cluster = cluster_after(6, &["settle roof 1 5, roof 2 5"]);
+    cluster.now = 5 * 900_000;
+    let policy = SealPolicy {
+        auto: true,
+        grace_epochs: 0,
+        correction_epochs: 100,
+    };
+    let smallest_budgets = Action::SetLimits {
+        key: None,
+        reset: false,
+        limits: [(Limit::MemoryBytes, 1), (Limit::OutcomeBytes, 1)].into(),
+    };
+    for action in [Action::SetSealPolicy { policy }, smallest_budgets] {
+        let envelope = cluster.signed(&key(ADMIN), action);
+        assert_eq!(cluster.submit(envelope).refusal(), None);
+    }
+
+    for seals in [vec![1, 1], vec![0, 0]] {
+        let envelope = cluster.signed(&node_key(1), range(1, 2));
+        assert_eq!(counts(cluster.submit(envelope)), (seals, 0));
     }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use ledger::{Epoch, Ledger, Revision};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::seal_waves::{MAX_WAVE_EPOCHS, wave_len};
+use super::seal_waves::{EpochOutcome, MAX_WAVE_EPOCHS, wave_len};
 use super::{Backend as _, Gateway, RequestError};
 use crate::base::config::Sealing;
 use crate::runtime::status;
@@ -114,8 +114,9 @@ impl Gateway {
         while !rest.is_empty() {
             let length = {
                 let ledger = self.inner.view.read();
-                // With a lifetime cap, whether an epoch needs a seal depends on the seals before it.
-                if ledger.has_lifetime_caps() {
+                // With a lifetime cap, whether an epoch needs a seal depends on the seals before it. A needless
+                // seal does harm only if the cap goes to the epochs that are sealed first.
+                if ledger.has_caps_in_sealing_order() {
                     1
                 } else {
                     wave_len(&ledger, rest)
@@ -166,17 +167,12 @@ impl Gateway {
 
         let outcomes = self.seal_wave(caught_up, &needed).await?;
         for ((epoch, revision), outcome) in needed.into_iter().zip(revisions).zip(&outcomes) {
-            let is_accepted = outcome
-                .as_ref()
-                .is_some_and(|outcome| outcome.refusal().is_none());
+            let is_accepted = matches!(outcome, EpochOutcome::Sealed { .. });
             if !is_accepted || self.inner.view.read().is_held(epoch) {
                 stuck.insert(epoch, revision);
             }
         }
-        Ok(outcomes
-            .iter()
-            .flatten()
-            .all(|outcome| outcome.refusal().is_none()))
+        Ok(!outcomes.iter().any(EpochOutcome::is_refused))
     }
 
     /// Whether sealing would make a seal, or tell the nodes that the epoch is held or no longer is. `None` if

@@ -1,5 +1,6 @@
 //! Seals due epochs in *waves*: several with one offer, so that they share syncs, round trips and, if they
-//! are small, blocks.
+//! are small, blocks. Under rules 6, consecutive epochs of a block also share an envelope, because a small
+//! epoch costs less to seal than a signature costs to verify, or an outcome to store.
 //!
 //! An offer's envelopes enter the log in their order, and only a prefix of them can be committed. So older
 //! epochs get a lifetime cap's energy first, which separate retries wouldn't ensure.
@@ -15,7 +16,9 @@ use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use ledger::base::canonical::Canonical as _;
 use ledger::log::envelope::LIFETIME_MS;
-use ledger::{Action, Epoch, Ledger, Outcome};
+use ledger::log::outcome::Held;
+use ledger::state::archive::EvictionPolicy;
+use ledger::{Action, Epoch, EpochRange, Ledger, Outcome, Refusal};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::file_checks::IntactFiles;
@@ -24,8 +27,8 @@ use super::{Backend as _, Deadlines, Gateway, Receipt, RequestError};
 use crate::archive::ARCHIVED_STATEMENT_BYTES;
 use crate::keys::identity::sign_envelope;
 
-/// The maximum number of epochs in a wave.
-pub(crate) const MAX_WAVE_EPOCHS: usize = 64;
+/// The maximum number of epochs in a wave, which may be a single range.
+pub(crate) const MAX_WAVE_EPOCHS: usize = EpochRange::MAX_EPOCHS as usize;
 /// The maximum number of statements in a wave, unless its first epoch has more. Other requests wait while it
 /// is applied.
 const MAX_WAVE_STATEMENTS: u64 = 20_000;
@@ -36,6 +39,24 @@ const RETRY_PAUSE: Duration = Duration::from_millis(20);
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CaughtUp {
     term: u64,
+}
+
+/// What a wave did with an epoch.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum EpochOutcome {
+    /// All that was due is sealed, except these assets.
+    Sealed {
+        held: Vec<Held>,
+    },
+    Refused(Refusal),
+    /// It was left out, because its seal needs a lost file.
+    FileLost,
+}
+
+impl EpochOutcome {
+    pub(crate) fn is_refused(&self) -> bool {
+        matches!(self, EpochOutcome::Refused(_))
+    }
 }
 
 /// How many of these epochs the next wave takes. That is at least one, unless there are none.
@@ -73,21 +94,27 @@ impl Gateway {
         Ok(caught_up)
     }
 
-    /// Seals these epochs in this order, and returns their outcomes. An epoch whose seal needs a lost file is
-    /// left out, and has none. After an error, prepare the next wave anew.
+    /// Seals these epochs in this order, and returns their outcomes. After an error, prepare the next wave
+    /// anew.
     pub(crate) async fn seal_wave(
         &self,
         caught_up: CaughtUp,
         epochs: &[Epoch],
-    ) -> Result<Vec<Option<Outcome>>, RequestError> {
-        let sealable = self.without_lost_files(epochs).await?;
+    ) -> Result<Vec<EpochOutcome>, RequestError> {
+        let mut sealable = self.without_lost_files(epochs).await?;
+        let ranges = ranges(
+            &*self.read_ledger().await,
+            &sealable,
+            &self.inner.archive.policy(),
+        );
+        let mut outcomes = self.seal_ranges(caught_up, &ranges).await?;
 
-        let mut outcomes = BTreeMap::new();
-        if !sealable.is_empty() {
-            let sealed = self.seal_all(caught_up, &sealable).await?;
-            outcomes.extend(sealable.into_iter().zip(sealed));
-        }
-        Ok(epochs.iter().map(|epoch| outcomes.remove(epoch)).collect())
+        // A range stops at an epoch that is held or refused. The next ones often are too, so they go singly.
+        sealable.retain(|epoch| !outcomes.contains_key(epoch));
+        outcomes.extend(self.seal_ranges(caught_up, &singly(&sealable)).await?);
+
+        let outcome_of = |epoch| outcomes.remove(epoch).unwrap_or(EpochOutcome::FileLost);
+        Ok(epochs.iter().map(outcome_of).collect())
     }
 
     /// Those of these epochs whose seals need no lost file.
@@ -96,7 +123,8 @@ impl Gateway {
         let mut intact = IntactFiles::default();
         let mut sealable = Vec::new();
         for &epoch in epochs {
-            match self.check_needed_files(&seal(epoch), &mut intact, deadline).await {
+            let action = seal(EpochRange::of(epoch));
+            match self.check_needed_files(&action, &mut intact, deadline).await {
                 Ok(()) => sealable.push(epoch),
                 Err(RequestError::FileLost { file, .. }) => {
                     tracing::warn!(%epoch, file, "not sealed, because an archive file is lost");
@@ -107,11 +135,20 @@ impl Gateway {
         Ok(sealable)
     }
 
-    async fn seal_all(&self, caught_up: CaughtUp, epochs: &[Epoch]) -> Result<Vec<Outcome>, RequestError> {
+    /// Seals each range with one envelope, and returns the outcomes of the epochs that they reached.
+    async fn seal_ranges(
+        &self,
+        caught_up: CaughtUp,
+        ranges: &[EpochRange],
+    ) -> Result<BTreeMap<Epoch, EpochOutcome>, RequestError> {
+        if ranges.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+
         self.check_member()?;
         self.check_alarms()?;
         let until = Deadlines::one(Instant::now() + self.inner.request_timeout);
-        let actions: Vec<Action> = epochs.iter().copied().map(seal).collect();
+        let actions: Vec<Action> = ranges.iter().copied().map(seal).collect();
         let _archive_budget = self.room_for_wave(&actions, until).await?;
 
         // Register before the offer, because the envelopes may be applied here before it is answered.
@@ -147,7 +184,12 @@ impl Gateway {
         if let Some(index) = receipts.iter().rev().find_map(block_of) {
             self.signed(index).await;
         }
-        Ok(receipts.into_iter().map(|receipt| receipt.outcome).collect())
+
+        let mut outcomes = BTreeMap::new();
+        for (range, receipt) in ranges.iter().zip(receipts) {
+            outcomes.extend(range.epochs().zip(epoch_outcomes(receipt.outcome)?));
+        }
+        Ok(outcomes)
     }
 
     /// Under a sealing policy the node's own key seals, and otherwise the gateway key.
@@ -195,14 +237,65 @@ impl Gateway {
     }
 }
 
-fn seal(epoch: Epoch) -> Action {
-    Action::SealEpoch { epoch, under: None }
+/// Joins the consecutive epochs that may share a block.
+fn ranges(ledger: &Ledger, epochs: &[Epoch], archiving: &EvictionPolicy) -> Vec<EpochRange> {
+    // Only rules 6 let a node's key sign a range. And the epochs after one that stops early would overtake
+    // its rest, and keep the energy of a cap in the order of sealing.
+    if !ledger.has_rules_6() || ledger.has_caps_in_sealing_order() {
+        return singly(epochs);
+    }
+
+    let mut ranges = Vec::<EpochRange>::new();
+    let mut start = 0;
+    for (place, &epoch) in epochs.iter().enumerate() {
+        if let Some(range) = ranges.last_mut()
+            && range.last.get() + 1 == epoch.get()
+            && ledger.may_share_block(&epochs[start..place], epoch, archiving)
+        {
+            range.last = epoch;
+        } else {
+            ranges.push(EpochRange::of(epoch));
+            start = place;
+        }
+    }
+    ranges
+}
+
+fn singly(epochs: &[Epoch]) -> Vec<EpochRange> {
+    epochs.iter().copied().map(EpochRange::of).collect()
+}
+
+fn seal(range: EpochRange) -> Action {
+    if range.first != range.last {
+        return Action::SealEpochs { range };
+    }
+    Action::SealEpoch {
+        epoch: range.first,
+        under: None,
+    }
+}
+
+/// The outcomes of the epochs that an action reached, which are at least its first.
+fn epoch_outcomes(outcome: Outcome) -> Result<Vec<EpochOutcome>, RequestError> {
+    match outcome {
+        Outcome::Refused { refusal } => Ok(vec![EpochOutcome::Refused(refusal)]),
+        Outcome::EpochSealed { held, .. } => Ok(vec![EpochOutcome::Sealed { held }]),
+        Outcome::EpochsSealed { seals, held, .. } => {
+            // A range stops at the first epoch with held assets.
+            let complete = EpochOutcome::Sealed { held: Vec::new() };
+            let mut outcomes = vec![complete; seals.len().saturating_sub(1)];
+            outcomes.push(EpochOutcome::Sealed { held });
+            Ok(outcomes)
+        }
+        _ => Err(RequestError::Unknown),
+    }
 }
 
 /// The index of the block that has a receipt's seals; `None` if it made none.
 fn block_of(receipt: &Receipt) -> Option<u64> {
     match &receipt.outcome {
         Outcome::EpochSealed { index, seals, .. } if !seals.is_empty() => Some(*index),
+        Outcome::EpochsSealed { index, seals, .. } if seals.iter().any(|count| *count > 0) => Some(*index),
         _ => None,
     }
 }

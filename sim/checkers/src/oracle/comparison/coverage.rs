@@ -50,11 +50,6 @@ impl<S> Comparison<S> {
 
     /// Counts the ways in which one entry seals several epochs.
     fn count_shared_blocks(&mut self, applied: &Applied) {
-        let sealed_by_nodes = applied.reached.iter().filter(|what| **what == SEALED_BY_NODE);
-        if sealed_by_nodes.count() > 1 {
-            self.count("a wave of epochs sealed by a node's key");
-        }
-
         let seals_epoch = |answered: &Answered| {
             !answered.duplicate && matches!(&answered.answer, Answer::Epoch(seals, _) if !seals.is_empty())
         };
@@ -68,6 +63,13 @@ impl<S> Comparison<S> {
         if has_range {
             self.count("several epochs sealed by one action");
         }
+
+        let by_nodes = applied.reached.iter().filter(|what| **what == SEALED_BY_NODE);
+        let seals_by_nodes = by_nodes.count();
+        if seals_by_nodes > 1 || (has_range && seals_by_nodes == applied.answers.len()) {
+            self.count("a wave of epochs sealed by a node's key");
+        }
+
         let has_adjacent_epochs = applied
             .answers
             .windows(2)

@@ -232,6 +232,29 @@ fn consecutive_epochs_of_one_day_share_an_action() {
 }
 
 #[test]
+fn only_a_cap_from_before_rules_6_needs_an_action_for_each_epoch() {
+    for (rules, actions) in [(5, 3), (6, 1)] {
+        let client = Client::new();
+        client.adopt_rules(rules);
+        client.solo.apply(ledger::Body::CompactArchive {});
+        let terms = json!({ "contractId": "capped", "assetId": "a", "partnerId": "b", "direction": "to",
+            "delivery": "firm", "energy": 2, "energy_total": 5, "valid_from": 1, "valid_until": 3 });
+        client.done("contract.add", terms);
+
+        let before = last_index(&client);
+        seal_epochs(&client, &[1, 2, 3], "key");
+        assert_eq!(last_index(&client) - before, 2 * actions, "rules {rules}");
+
+        let capped = "capped".parse().expect("an id");
+        let ledger = client.solo.ledger.read();
+        let delivered = ledger
+            .epochs()
+            .map(|epoch| ledger.contract_booked(&capped, epoch));
+        assert_eq!(Vec::from_iter(delivered), [2, 2, 1]);
+    }
+}
+
+#[test]
 fn no_retry_seals_an_epoch_of_a_shared_action_again() {
     let subsets =
         || (1..16_u64).map(|bits| Vec::from_iter((1..=4).filter(|epoch| bits >> (epoch - 1) & 1 == 1)));

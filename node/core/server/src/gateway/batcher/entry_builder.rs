@@ -3,7 +3,7 @@
 use bytes::{BufMut, Bytes, BytesMut};
 use ledger::base::canonical::Canonical as _;
 use ledger::log::entry::VERSION;
-use ledger::{Action, Envelope, Epoch, Timestamp};
+use ledger::{Action, Envelope, Epoch, EpochRange, Timestamp};
 
 /// The entry's body, numbered as in `ledger::Body`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,7 +43,7 @@ pub(crate) fn entry(at: Timestamp, kind: BodyKind, parts: &[Bytes]) -> Bytes {
 ///
 /// An entry's seals form one block, whose leaves most archived epochs store. So an epoch joins the entry of
 /// the earlier ones only if `may_share` agrees; otherwise the archive would grow with the square of their
-/// number. A range of epochs fills a block by itself.
+/// number. The same goes for a range, with each of its epochs.
 pub(crate) fn split(envelopes: &[Bytes], may_share: impl Fn(&[Epoch], Epoch) -> bool) -> Vec<&[Bytes]> {
     let mut entries = Vec::new();
     let mut start = 0;
@@ -52,25 +52,25 @@ pub(crate) fn split(envelopes: &[Bytes], may_share: impl Fn(&[Epoch], Epoch) -> 
     let mut follows_seal = false;
 
     for (position, envelope) in envelopes.iter().enumerate() {
-        let sealing = sealing_of(envelope);
-        let begins_entry = match sealing {
-            None => false,
-            Some(Sealing::Range) => has_range || !epochs.is_empty(),
-            Some(Sealing::Epoch(epoch)) => has_range || (follows_seal && !may_share(&epochs, epoch)),
+        let Some(range) = sealed_by(envelope) else {
+            follows_seal = false;
+            continue;
         };
-        if begins_entry {
+
+        let is_range = range.first != range.last;
+        let earlier = epochs.len();
+        epochs.extend(range.epochs());
+
+        let needs_check = earlier > 0 && (follows_seal || has_range || is_range);
+        let joins = |place: usize| may_share(&epochs[..place], epochs[place]);
+        if needs_check && !(earlier..epochs.len()).all(joins) {
             entries.push(&envelopes[start..position]);
             start = position;
-            epochs.clear();
+            epochs.drain(..earlier);
             has_range = false;
         }
-
-        match sealing {
-            None => {}
-            Some(Sealing::Range) => has_range = true,
-            Some(Sealing::Epoch(epoch)) => epochs.push(epoch),
-        }
-        follows_seal = sealing.is_some();
+        has_range |= is_range;
+        follows_seal = true;
     }
 
     if start < envelopes.len() {
@@ -79,14 +79,8 @@ pub(crate) fn split(envelopes: &[Bytes], may_share: impl Fn(&[Epoch], Epoch) -> 
     entries
 }
 
-#[derive(Clone, Copy)]
-enum Sealing {
-    Epoch(Epoch),
-    Range,
-}
-
 /// What a `SealEpoch` or `SealEpochs` seals. Other envelopes may be large, and aren't decoded.
-fn sealing_of(envelope: &[u8]) -> Option<Sealing> {
+fn sealed_by(envelope: &[u8]) -> Option<EpochRange> {
     /// The action follows the signer, the nonce and `not_after`, and begins with its tag.
     const ACTION: usize = 32 + 16 + 8;
     const SEAL_EPOCH: u8 = 7;
@@ -96,8 +90,8 @@ fn sealing_of(envelope: &[u8]) -> Option<Sealing> {
     }
 
     match Envelope::from_bytes(envelope).ok()?.action {
-        Action::SealEpoch { epoch, .. } => Some(Sealing::Epoch(epoch)),
-        Action::SealEpochs { .. } => Some(Sealing::Range),
+        Action::SealEpoch { epoch, .. } => Some(EpochRange::of(epoch)),
+        Action::SealEpochs { range } => Some(range),
         _ => None,
     }
 }
@@ -141,7 +135,10 @@ mod tests {
 
         let range = Envelope {
             action: Action::SealEpochs {
-                range: ledger::EpochRange::of(Epoch::default()),
+                range: EpochRange {
+                    first: Epoch::default(),
+                    last: Epoch::new(2).expect("an epoch"),
+                },
             },
             ..envelope.clone()
         };
@@ -149,7 +146,8 @@ mod tests {
             &other, &range, &other, &range, &other, &envelope, &envelope, &other, &range,
         ];
         let parts = parts.map(|part| Bytes::from(part.to_bytes()));
-        assert_eq!(lengths(split(&parts, |_, _| true)), [3, 2, 3, 1]);
+        assert_eq!(lengths(split(&parts, |_, _| false)), [3, 2, 1, 2, 1]);
+        assert_eq!(lengths(split(&parts, |earlier, _| earlier.len() < 5)), [3, 5, 1]);
 
         let envelopes = vec![envelope.clone(), envelope];
         let parts: Vec<Bytes> = envelopes

@@ -1,9 +1,14 @@
 //! Waves of automatic seals.
 
-use ledger::{Epoch, Outcome};
+use std::collections::BTreeSet;
 
-use super::three_nodes::{Three, act, epoch, has_begun, on_local_set, reached, settle, stop, within};
-use crate::gateway::{Backend as _, RequestError};
+use futures::FutureExt as _;
+use ledger::{Action, Epoch, Outcome, PublicKey, SealPolicy};
+
+use super::three_nodes::{Three, act, epoch, has_begun, key, on_local_set, reached, settle, stop, within};
+use crate::gateway::seal_waves::EpochOutcome;
+use crate::gateway::{Backend as _, RequestError, sign_envelope};
+use crate::runtime::events::{NodeEvent, SubscriptionItem};
 use crate::start::Node;
 
 fn leads(node: &Node) -> bool {
@@ -37,6 +42,89 @@ async fn leader_and_follower(three: &Three) -> [Node; 2] {
     nodes
 }
 
+/// One value in each of these epochs.
+fn values(epochs: std::ops::Range<u64>) -> Action {
+    let values = epochs.flat_map(|at| match settle("pv", at, -5) {
+        Action::Settle { settlements } => settlements,
+        other => panic!("{other:?}"),
+    });
+    Action::Settle {
+        settlements: values.collect(),
+    }
+}
+
+async fn act_as(signer: u8, nonce: u8, node: &Node, action: Action) {
+    let gateway = node.gateway();
+    let (cluster, now) = {
+        let ledger = gateway.ledger().read();
+        (ledger.cluster(), ledger.now())
+    };
+    let envelope = sign_envelope(&key(signer), cluster, [nonce; 16], now.plus(600_000), action);
+    let receipt = within("an action", gateway.submit_envelope(envelope)).await;
+    assert_eq!(receipt.expect("an answer").outcome.refusal(), None);
+}
+
+#[tokio::test]
+async fn under_rules_6_a_backlog_takes_few_envelopes_and_passes_a_held_epoch() {
+    const ADMIN: u8 = 101;
+    on_local_set(async {
+        let three = Three::new("");
+        let nodes = [
+            three.start(1, None).await,
+            three.start(2, None).await,
+            three.start(3, None).await,
+        ];
+        let node = &nodes[0];
+        let has_compact_archive = || node.gateway().ledger().read().has_compact_archive();
+        reached("compact tables", has_compact_archive).await;
+        act(node, values(0..200)).await;
+        act(node, settle("audited", 60, 5)).await;
+
+        for id in 1..=3 {
+            let known = Action::KnowRules {
+                node: u64::from(id),
+                rules: 6,
+            };
+            act_as(id, 1, node, known).await;
+        }
+        act_as(ADMIN, 1, node, Action::AdoptRules { rules: 6 }).await;
+        let audit = Action::SetAuditRule {
+            asset: "audited".parse().expect("an id"),
+            approvals: 1,
+            auditors: BTreeSet::from([PublicKey(key(50).verifying_key().to_bytes())]),
+        };
+        act_as(ADMIN, 2, node, audit).await;
+
+        let mut events = node.gateway().events().listen(None);
+        let policy = SealPolicy {
+            auto: true,
+            grace_epochs: 0,
+            correction_epochs: 100,
+        };
+        act_as(ADMIN, 3, node, Action::SetSealPolicy { policy }).await;
+        reached("all other seals", || unsealed(node) == [epoch(60)]).await;
+
+        let mut epochs_per_envelope = Vec::new();
+        while let Some(Some(item)) = events.next().now_or_never() {
+            let SubscriptionItem::Happened(NodeEvent::Applied(applied)) = item else {
+                continue;
+            };
+            for answer in &applied.answers {
+                match &answer.outcome {
+                    Outcome::EpochSealed { .. } => epochs_per_envelope.push(1),
+                    Outcome::EpochsSealed { seals, .. } => epochs_per_envelope.push(seals.len()),
+                    _ => {}
+                }
+            }
+        }
+
+        // The first range stops at the held epoch, and no range crosses the end of a day.
+        assert_eq!(epochs_per_envelope, [61, 1, 1, 1, 32, 32, 64, 8]);
+        stop(nodes).await;
+    })
+    .await;
+}
+
 #[tokio::test]
 async fn a_backlog_is_sealed_in_order_and_in_few_blocks() {
     on_local_set(async {
@@ -49,12 +137,7 @@ async fn a_backlog_is_sealed_in_order_and_in_few_blocks() {
         let has_compact_archive = || nodes[0].gateway().ledger().read().has_compact_archive();
         reached("compact tables", has_compact_archive).await;
 
-        let values = (0..200).flat_map(|at| match settle("pv", at, -5) {
-            ledger::Action::Settle { settlements } => settlements,
-            other => panic!("{other:?}"),
-        });
-        let settlements = values.collect();
-        act(&nodes[0], ledger::Action::Settle { settlements }).await;
+        act(&nodes[0], values(0..200)).await;
         reached("all seals", || unsealed(&nodes[0]).is_empty()).await;
 
         let counts: Vec<u32> = {
@@ -82,9 +165,7 @@ async fn only_the_leader_that_has_caught_up_may_send_a_wave() {
         assert_eq!(forwarded.err(), Some(RequestError::NoLeader));
 
         let outcomes = leader.gateway().seal_wave(caught_up, &[epoch(0), epoch(1)]).await;
-        for outcome in outcomes.expect("a majority") {
-            assert!(matches!(outcome, Some(Outcome::EpochSealed { seals, .. }) if seals.len() == 1));
-        }
+        assert_eq!(outcomes, Ok(vec![EpochOutcome::Sealed { held: Vec::new() }; 2]));
         assert_eq!(unsealed(&leader), [epoch(2), epoch(3)]);
         stop([leader, follower]).await;
     })

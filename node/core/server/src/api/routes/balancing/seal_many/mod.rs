@@ -37,26 +37,26 @@ async fn seal_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         ledger.has_lifetime_caps() || ledger.assets().any(|asset| asset.audit.approvals > 0)
     };
 
-    let parts = plan(&request, &epochs, is_ordered).await;
+    let parts = plan(&request, &epochs).await;
     match submit(&request, &parts, is_ordered).await {
         // An earlier attempt was still on its way, and had grouped the epochs in another way. The ledger
         // knows it by now.
         Err(ApiError::KeyReused { .. }) => {
-            let parts = plan(&request, &epochs, is_ordered).await;
+            let parts = plan(&request, &epochs).await;
             submit(&request, &parts, is_ordered).await
         }
         result => result,
     }
 }
 
-async fn plan(request: &ApiRequest, epochs: &[Epoch], is_ordered: bool) -> Vec<Part> {
+async fn plan(request: &ApiRequest, epochs: &[Epoch]) -> Vec<Part> {
     let Some(grouping) = request.backend.grouping() else {
         return plan::single(epochs);
     };
 
     // The copy that serves queries during a large seal has no outcomes, so this needs the ledger itself.
     let ledger = status::read_async(request.backend.ledger()).await;
-    plan::grouped(&ledger, epochs, is_ordered, request.nonce, &grouping)
+    plan::grouped(&ledger, epochs, request.nonce, &grouping)
 }
 
 /// Responds with the results of as many epochs as were sealed without a gap.

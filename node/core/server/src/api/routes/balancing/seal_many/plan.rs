@@ -52,20 +52,22 @@ pub(super) fn single(epochs: &[Epoch]) -> Vec<Part> {
     epochs.iter().map(part).collect()
 }
 
-/// The actions for these ascending epochs. With `is_ordered`, no new action has more than one.
+/// The actions for these ascending epochs.
 pub(super) fn grouped(
     ledger: &Ledger,
     epochs: &[Epoch],
-    is_ordered: bool,
     key: Option<Nonce>,
     grouping: &Grouping,
 ) -> Vec<Part> {
     let remembered = key.map(|key| remembered(ledger, epochs, key, grouping));
     let remembered = remembered.unwrap_or_default();
+
+    // Sealing an epoch twice can move such a cap, and attempts with different ranges don't collide.
+    let allows_ranges = !ledger.has_caps_in_sealing_order();
     let may_join = |part: &Part, next: Epoch| {
         let is_new = !remembered.contains_key(&part.epochs[0]);
         let follows = part.range.last.get() + 1 == next.get();
-        !is_ordered && is_new && follows && ledger.may_share_block(&part.epochs, next, &grouping.archiving)
+        allows_ranges && is_new && follows && ledger.may_share_block(&part.epochs, next, &grouping.archiving)
     };
 
     let mut parts = Vec::<Part>::new();
