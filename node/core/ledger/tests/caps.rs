@@ -86,6 +86,23 @@ fn a_correction_costs_only_the_epochs_in_which_the_cap_runs_out() {
 }
 
 #[test]
+fn a_correction_costs_few_epochs_although_only_the_total_limits_the_ppa() {
+    let mut cluster = Cluster::with_rules(6);
+    run(
+        &mut cluster,
+        "contract sun roof->ann 1000000 matched total=9005 from=0",
+    );
+    sell(&mut cluster, 0..910);
+
+    run(&mut cluster, "total ann 3 12");
+    run(&mut cluster, "epoch 3");
+    restart(&mut cluster);
+    let visited = follow_caps(&mut cluster);
+    assert!(visited.len() < 120, "{visited:?}");
+    assert_eq!(delivered(&cluster, "sun", 899..902), [10, 3, 0]);
+}
+
+#[test]
 fn an_earlier_epoch_matters_only_if_a_connected_cap_may_run_out() {
     let doubtful = |total_wh: u64, late_meter: &str| {
         let mut cluster = Cluster::with_rules(6);
@@ -209,8 +226,50 @@ fn has_final_caps(ledger: &Ledger, at: u64) -> bool {
     })
 }
 
+/// Contracts of all kinds between the meters, also in cycles, which nothing limits per epoch.
+fn unlimited_ppas() -> impl Strategy<Value = Vec<String>> {
+    let kinds = ["matched", "matched min=20", "as_available", "shared"];
+    let ppa = (0..4usize, 1..4usize, select(kinds.to_vec()), 0..3u32);
+    prop::collection::vec(ppa, 1..7).prop_map(|ppas| {
+        let line = |(number, (seller, distance, kind, priority)): (usize, (usize, usize, &str, u32))| {
+            let sides = format!("{}->{}", METERS[seller], METERS[(seller + distance) % 4]);
+            format!("contract p{number} {sides} 9000000 {kind} total=100000 from=1 prio={priority}")
+        };
+        ppas.into_iter().enumerate().map(line).collect()
+    })
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(test_size::quick_or_full(12, 300)))]
+
+    #[test]
+    fn an_epoch_whose_caps_count_as_unchanged_needs_no_seal(
+        ppas in unlimited_ppas(),
+        values in prop::array::uniform4(-200..200i64),
+        earlier in prop::collection::vec(prop::array::uniform4(-120_000..120_000i64), 8),
+    ) {
+        let mut cluster = Cluster::with_rules(6);
+        for line in &ppas {
+            // Some pools are refused.
+            cluster.act(script::parse(line).expect("an action"));
+        }
+        let seal = |cluster: &mut Cluster, at: u64, values: [i64; 4]| {
+            for (meter, wh) in METERS.iter().zip(values) {
+                run(cluster, &format!("total {meter} {at} {wh}"));
+            }
+            run(cluster, &format!("epoch {at}"));
+        };
+
+        seal(&mut cluster, 2, values);
+        for values in earlier {
+            seal(&mut cluster, 1, values);
+            if changed_caps(&cluster).is_empty() {
+                let dry_run = cluster.ledger.dry_run(epoch(2), None).expect("in memory");
+                prop_assert!(dry_run.run().expect("an allocation").is_empty());
+            }
+            run(&mut cluster, "epoch 2");
+        }
+    }
 
     #[test]
     fn every_final_epoch_is_as_if_all_were_sealed_in_order_of_time(

@@ -196,7 +196,7 @@ impl Ledger {
 
     fn note_single_seal(&mut self, asset: &AssetId, handle: Handle, epoch: Epoch) {
         self.seal_progress.sealed_part(epoch, |held| held == asset, &[]);
-        self.record_sealed_caps(epoch, |owner| owner == handle);
+        self.record_sealed_caps(epoch, |owner| owner == handle, false);
     }
 
     /// Seals all open journals of `epoch`, or only those `under` an asset.
@@ -277,7 +277,8 @@ impl Ledger {
             }
         };
 
-        self.record_sealed_caps(epoch, |owner| scope.is_none_or(|scope| scope.contains(&owner)));
+        let was_sealed = |owner| scope.is_none_or(|scope| scope.contains(&owner));
+        self.record_sealed_caps(epoch, was_sealed, scope.is_none() && held.is_empty());
         match scope {
             None => self.seal_progress.sealed_whole(epoch, &held),
             Some(scope) => {

@@ -12,22 +12,39 @@ use std::ops::Range;
 /// The histories by PPA number.
 pub(crate) type CapHistories = Shared<BTreeMap<u32, Shared<CapHistory>>>;
 
-/// The most that a PPA may deliver in an epoch.
+/// The most that a PPA may deliver in an epoch, or a smaller amount that would give the same result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct EpochCap {
     pub(crate) energy_wh: i64,
-    /// Whether it is all that the terms allow per epoch, so that a larger rest of the total changes nothing.
-    pub(crate) is_full: bool,
+    /// Whether a larger rest of the total changes nothing, as when this is all that the terms allow per epoch.
+    pub(crate) is_enough: bool,
 }
 
-canonical_struct!(EpochCap { energy_wh, is_full });
+canonical_struct!(EpochCap { energy_wh, is_enough });
 
 impl EpochCap {
+    /// Lowers a cap of which the epoch can use at most `usable_wh`, so that it outlasts corrections of earlier
+    /// epochs. A power of two is the same for many epochs, and half the cap is left for those corrections.
+    pub(crate) fn with_leeway(self, usable_wh: i128) -> EpochCap {
+        let Some(exponent) = (self.energy_wh / 2).checked_ilog2() else {
+            return self;
+        };
+
+        let energy_wh = 1 << exponent;
+        if self.is_enough || i128::from(energy_wh) < usable_wh {
+            return self;
+        }
+        EpochCap {
+            energy_wh,
+            is_enough: true,
+        }
+    }
+
     /// The epochs to which the earlier bookings give this cap. What is left of the total never grows from one
     /// epoch to the next, so they are consecutive.
     fn epochs(self, total_wh: i128, cap_use: &CapUse) -> Range<u64> {
         let used_wh = total_wh - i128::from(self.energy_wh);
-        let start = if self.is_full {
+        let start = if self.is_enough {
             0
         } else {
             cap_use.first_after(used_wh)

@@ -21,6 +21,11 @@ use crate::state::snapshot::{SnapshotError, inconsistent};
 use std::ops::Range;
 use std::sync::Arc;
 
+/// A cap can't limit an epoch if it is this many times the energy of all its statements. The allocation
+/// compares a cap with the PPA's delivery so far plus a supply or a demand, and undoes some deliveries for
+/// resale. Each of these amounts is energy that a meter or a contract has booked.
+const USABLE_PER_BOOKED: i128 = 8;
+
 /// A PPA whose lifetime cap goes to the earliest epochs.
 #[derive(Clone, Copy)]
 pub(crate) struct CappedPpa<'a> {
@@ -61,12 +66,18 @@ impl Ledger {
         let cap_wh = cap(terms, 0, record.used_of_cap(epoch));
         Some(EpochCap {
             energy_wh: i64::try_from(cap_wh).unwrap_or(i64::MAX),
-            is_full: cap_wh == terms.limit_per_epoch().wide(),
+            is_enough: cap_wh == terms.limit_per_epoch().wide(),
         })
     }
 
-    /// Records the caps of the PPAs whose owners were just sealed.
-    pub(crate) fn record_sealed_caps(&mut self, epoch: Epoch, was_sealed: impl Fn(Handle) -> bool) {
+    /// Records the caps of the PPAs whose owners were just sealed. `is_complete` says that the whole epoch
+    /// was, so that its statements have all deliveries.
+    pub(crate) fn record_sealed_caps(
+        &mut self,
+        epoch: Epoch,
+        was_sealed: impl Fn(Handle) -> bool,
+        is_complete: bool,
+    ) {
         let sealed = self.capped_ppas().filter(|ppa| was_sealed(ppa.record.owner));
         let ppas = Vec::from_iter(sealed.map(|ppa| ppa.number));
         // Under rules 1, every cap goes to the epochs that are sealed first.
@@ -74,11 +85,27 @@ impl Ledger {
             return;
         }
 
+        let booked_wh = is_complete.then(|| self.booked_wh(epoch));
         for ppa in ppas {
-            let cap = self.epoch_cap(ppa, epoch);
+            let mut cap = self.epoch_cap(ppa, epoch);
+            if let Some(booked_wh) = booked_wh {
+                let terms = self.contracts.view(self.contracts.get(ppa)).terms_in(epoch);
+                let usable_wh = USABLE_PER_BOOKED * booked_wh + terms.load_min.wide();
+                cap = cap.map(|cap| cap.with_leeway(usable_wh));
+            }
+
             set_cap(&mut self.seal_progress.sealed_caps, ppa, epoch, cap);
             set_cap(&mut self.seal_progress.checked_caps, ppa, epoch, None);
         }
+    }
+
+    /// The energy of all statements of an epoch in memory, whatever their direction.
+    fn booked_wh(&self, epoch: Epoch) -> i128 {
+        let Some(book) = self.epochs.get(&epoch) else {
+            return 0;
+        };
+        let statements = book.statements.iter();
+        statements.map(|stored| i128::from(stored.energy).abs()).sum()
     }
 
     /// Records the caps with which a dry run has just found nothing to seal.
