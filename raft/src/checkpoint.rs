@@ -81,7 +81,7 @@ impl Position {
 pub struct Offer<'a> {
     /// The peer.
     pub sender: u64,
-    /// The claimed position, which is beyond this node's commit index.
+    /// The claimed position, which is beyond this node's last applied entry.
     pub position: &'a Position,
     /// The state machine's bytes.
     pub body: Bytes,
@@ -99,6 +99,12 @@ impl Offer<'_> {
     /// file.
     pub async fn read(&self, attachment: &Attachment) -> io::Result<Bytes> {
         self.store.read_offered(attachment).await
+    }
+
+    /// Whether this node's own copy of a listed file is damaged or missing, and no member has supplied it.
+    /// Such a file is transferred only after an attempt to read it.
+    pub fn is_lost(&self, attachment: &Attachment) -> bool {
+        self.store.is_lost(attachment)
     }
 }
 

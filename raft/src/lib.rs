@@ -80,5 +80,5 @@ pub use state_machine::{Capture, Committed, Encode, Payload, RestoreError, State
 pub use status::{Role, Status};
 pub use threads::{Priority, block_in_place, block_in_place_if, spawn_background};
 pub use tls::{KeyRegistry, NodeKey, PeerTls};
-pub use transport::{Candidacy, Quarantine, Rejection};
+pub use transport::{Candidacy, Quarantine, Rejection, is_quorum};
 pub use types::PeerAddr;

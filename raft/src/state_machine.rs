@@ -1,13 +1,12 @@
 //! The [`StateMachine`] trait, which interprets committed payloads. Users of this crate implement it.
 
 use std::collections::BTreeSet;
-use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
 
-use crate::attachments::{Attachment, Attachments};
+use crate::attachments::{Attachment, AttachmentError, Attachments};
 use crate::checkpoint::{Forger, Position, SnapshotVerifier};
 
 /// A committed entry, as passed to the state machine.
@@ -77,8 +76,10 @@ pub trait StateMachine: Send + 'static {
     /// Loads the data that the next batch needs from files, since `apply` can't do I/O. Returns `None` if
     /// there is nothing to load.
     ///
-    /// If the future returns an error, the replica stops.
-    fn prepare(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, io::Result<()>>> {
+    /// If the future returns [`AttachmentError::Damaged`], the entries wait: the call is repeated once the
+    /// file is repaired, unless a peer's snapshot has replaced them by then. Any other error stops the
+    /// replica.
+    fn prepare(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, Result<(), AttachmentError>>> {
         let _ = batch;
         None
     }

@@ -1,13 +1,17 @@
 //! What a person sees and does when asked for consent, on the command line.
 
 use std::fmt::Write as _;
+use std::fs;
+use std::path::PathBuf;
 
-use ledger::Role;
-use serde_json::Value;
+use ledger::{Action, Epoch, GramsCo2, Role, Settlement, Wh};
+use serde_json::{Value, json};
 use server::keys::identity;
 
-use crate::common::Output;
+use crate::common::cluster::SOON;
+use crate::common::http::{Request, Response};
 use crate::common::parties::{Parties, Party};
+use crate::common::{Output, eventually};
 
 /// Runs a command that is signed with the party's key.
 fn run(party: &Party, command: &str) -> Output {
@@ -33,7 +37,11 @@ fn approval(message: &str) -> String {
 }
 
 fn trading() -> Parties {
-    let parties = Parties::start("");
+    trading_with("")
+}
+
+fn trading_with(options: &str) -> Parties {
+    let parties = Parties::start(options);
     let [coop, factory, grid] = &parties.all;
     for (party, role, scope) in [
         (coop, Role::Operator, "coop/"),
@@ -102,6 +110,90 @@ fn gate_an_old_import_takes_one_round_and_shows_each_approver_only_its_own_sums(
     says(factory, &approval(&asked), 0, "old 600 Wh, new 0 Wh");
     says(coop, &approval(&asked), 0, "Signed");
     says(grid, clear, 0, "Cleared 20 values");
+}
+
+/// The oldest archive file with statements on a party's node.
+fn oldest_statements(party: &Party) -> Option<PathBuf> {
+    let folder = party.dir.join(format!("data/node-{}/disk/archive", party.id));
+    let paths = fs::read_dir(folder).ok()?.flatten().map(|file| file.path());
+    paths
+        .filter(|path| path.to_string_lossy().contains("-statements-"))
+        .min()
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_the_last_approval_of_a_correction_waits_for_a_day_that_all_nodes_have_lost() {
+    // 2021-01-01 00:00 UTC.
+    const FIRST: u64 = 1_788_288;
+    let parties = trading_with("[archive]\nafter_epochs = 8\ncorrectable_seals = 0\n");
+    let [coop, factory, grid] = &parties.all;
+    let submit = |party: &Party, action: &Action| party.submit(&party.key("own.key"), action.clone());
+    let settle = |epochs: std::ops::Range<u64>, label: &str| {
+        let value = |epoch| Settlement {
+            meter: "factory/plant".parse().expect("an id"),
+            epoch: Epoch::new(epoch).expect("an epoch"),
+            consumption: Wh::new(100).expect("small"),
+            label: label.parse().expect("a label"),
+            co2eq: GramsCo2::ZERO,
+            autoseal: None,
+        };
+        Action::Settle {
+            settlements: epochs.map(value).collect(),
+        }
+    };
+    let is_pending = |party: &Party, action: &Action| submit(party, action).ok()["pending"].is_string();
+
+    // Each party signs the whole action, so the last signature books the values.
+    let history = settle(FIRST..FIRST + 25, "meter");
+    assert_eq!(
+        [grid, coop, factory].map(|party| is_pending(party, &history)),
+        [true, true, false]
+    );
+    let correction = settle(FIRST..FIRST + 1, "late");
+    let copies = parties
+        .all
+        .each_ref()
+        .map(|party| eventually("an archived day", SOON, || oldest_statements(party)));
+    assert!(is_pending(grid, &correction) && is_pending(coop, &correction));
+
+    // The signatures have loaded the epoch, and it must leave the memory again.
+    eventually("the day is back in the archive", SOON, || {
+        let is_archived = |party: &Party| {
+            let request = Request::get(&party.api, "/metrics");
+            let metrics = party.with_token(&party.admin(), request).outcome().body;
+            let mut lines = metrics.as_str().expect("text").lines();
+            lines.any(|line| line == "gridseal_archived_epochs 16")
+        };
+        parties.all.iter().all(is_archived).then_some(())
+    });
+    let intact = fs::read(&copies[0]).expect("the file");
+    for copy in &copies {
+        fs::write(copy, vec![0; intact.len()]).expect("written");
+    }
+
+    let refused = eventually("the file is named", SOON, || {
+        let response = submit(factory, &correction);
+        assert_ne!(response.status, 200, "{}", response.body);
+        response.body["error"]["file"].as_str().map(str::to_owned)
+    });
+    assert!(copies[0].ends_with(refused));
+    for (party, asset) in [(coop, "coop/barn"), (factory, "factory/hall")] {
+        says(party, &format!("call asset.upsert assetId={asset}"), 0, "index");
+    }
+
+    fs::write(&copies[0], intact).expect("written");
+    let booked = eventually("the refusal ends", SOON, || {
+        Some(submit(factory, &correction)).filter(Response::is_ok)
+    });
+    assert!(booked.body["pending"].is_null(), "{}", booked.body);
+    let of_plant = json!({"assetId": "factory/plant", "epoch": FIRST});
+    for party in &parties.all {
+        let journal = party
+            .read(&factory.key("own.key"), "balancing.journal", &of_plant)
+            .ok();
+        assert!(journal.to_string().contains("\"late\""), "{journal}");
+    }
 }
 
 #[test]

@@ -388,3 +388,78 @@ fn gate_a_home_recovers_for_a_server_without_an_admins_key() {
     let _nodes = start();
     healthy(villa, "nodes 1, 3 and 4 only dial out");
 }
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_home_recovers_for_a_server_that_joined_later() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let founders = found(dir.path(), SERVER, "node 2 is the only one");
+    let [barn, coop, villa] = &founders;
+    let nodes = founders.each_ref().map(|party| Running::start(party, &[]));
+    healthy(barn, "nodes 1 and 3 only dial out");
+
+    // The newcomer, which is no admin, becomes the only server.
+    let mill = &with_card(dir.path(), "mill", 4, SERVER);
+    for party in &founders {
+        party.ok(&["member", "add", "../mill.card", "--id", "4"]);
+    }
+    let fingerprint = coop.genesis().cluster().to_string();
+    let joined = Running::start(
+        mill,
+        &[&["--fingerprint", &fingerprint, "--join"], &CARDS[..]].concat(),
+    );
+    eventually("node 4 votes", SOON, || {
+        coop.ok(&["member", "list"]).contains("4  voter").then_some(())
+    });
+    healthy(mill, "nodes 1 and 3 only dial out");
+    for party in [barn, villa, mill] {
+        party.ok(&["member", "remove", "--id", "2"]);
+    }
+
+    let key = barn.ok(&["keys", "new", "work.key"]);
+    fs::write(barn.dir.join("work.pub"), key).expect("written");
+    for admin in [barn, villa] {
+        admin.ok(&[
+            "role",
+            "grant",
+            "operator",
+            "--to",
+            "../barn/work.pub",
+            "--on",
+            "site/",
+        ]);
+    }
+    let roles = barn.ok(&["role", "list"]);
+    assert!(roles.contains("site/"), "{roles}");
+    healthy(barn, "nodes 1 and 3 only dial out");
+    mill.ok(&["backup", "backup"]);
+    drop((nodes, joined));
+
+    fs::remove_dir_all(mill.dir.join("data/node-4/disk")).expect("the disk");
+    refused(
+        mill,
+        &["recover", "--from", "backup", "--yes"],
+        2,
+        "`gridseal recover --id 4`",
+    );
+    refused(barn, &["recover", "--yes"], 1, "with --id 4");
+
+    let recover = ["recover", "--id", "4", "--yes"];
+    assert!(!barn.ok(&recover).contains("a new key"));
+    villa.ok(&["recover", "--sign", "../barn/data/recovery.json", "--yes"]);
+    barn.ok(&[&recover[..], &["--signed", "data/recovery.json"]].concat());
+
+    for other in [mill, villa] {
+        copy(&barn.dir.join("data/generation.json"), &other.dir.join("data"));
+    }
+    fs::remove_dir_all(villa.dir.join("data/node-3/disk")).expect("the disk");
+    copy(
+        &barn.dir.join("data/node-4/disk"),
+        &mill.dir.join("data/node-4/disk"),
+    );
+    fs::remove_dir_all(barn.dir.join("data/node-4")).expect("the server's ledger");
+
+    let _nodes = [barn, mill, villa].map(|party| Running::start(party, &[]));
+    healthy(villa, "nodes 1 and 3 only dial out");
+    assert_eq!(barn.ok(&["role", "list"]), roles);
+}

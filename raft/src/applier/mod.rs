@@ -10,10 +10,15 @@
 //! - A snapshot gets its final name only once the log it covers is on disk and the entries which that log
 //!   replaced are gone: entries are applied as soon as they are queued, and after a crash a snapshot must not
 //!   contradict the log.
+//! - openraft counts [postponed] entries as applied, so only [`Applier::progress`] tells how far the state
+//!   machine is.
+
+mod postponed;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
@@ -21,7 +26,8 @@ use openraft::{EntryPayload as Kind, OptionalSend};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::attachments::{Attachment, AttachmentGuard, MISSING};
+use self::postponed::{Callers, Postponement};
+use crate::attachments::{Attachment, AttachmentError, AttachmentGuard, MISSING};
 use crate::checkpoint::Position;
 use crate::codec;
 use crate::config::SnapshotPolicy;
@@ -80,7 +86,7 @@ impl Applied {
 }
 
 /// A state that is still to be written, with a hold on its files.
-struct Captured {
+pub(crate) struct Captured {
     meta: SnapshotMeta,
     capture: Capture,
     held: AttachmentGuard,
@@ -93,6 +99,9 @@ pub(crate) struct Applier {
     newest: Arc<Mutex<Option<(SnapshotMeta, SnapshotFile)>>>,
     /// The certified state that becomes the next snapshot.
     certified: Arc<Mutex<Option<Captured>>>,
+    /// Whether the newest snapshot was installed without openraft, which has yet to learn of it.
+    is_unreported: Arc<AtomicBool>,
+    postponement: Arc<Postponement>,
     store: SnapshotStore,
     log: LogStore,
     progress: Arc<watch::Sender<Option<u64>>>,
@@ -132,6 +141,8 @@ impl Applier {
             applied: Arc::new(FatalOnPanic::new(empty, "the state machine", faults.clone())),
             newest: Arc::new(Mutex::new(None)),
             certified: Arc::default(),
+            is_unreported: Arc::default(),
+            postponement: Arc::default(),
             store,
             log,
             progress: Arc::new(watch::Sender::new(None)),
@@ -211,9 +222,9 @@ impl Applier {
         }
     }
 
-    /// Whether a certified state is queued.
-    pub(crate) fn has_certified(&self) -> bool {
-        self.certified.lock().is_some()
+    /// Whether a certified state or an installed snapshot waits for openraft to ask for it.
+    pub(crate) fn has_queued_snapshot(&self) -> bool {
+        self.certified.lock().is_some() || self.is_unreported.load(Ordering::Acquire)
     }
 
     fn hold(&self, meta: SnapshotMeta, capture: Capture) -> Captured {
@@ -223,8 +234,8 @@ impl Applier {
     }
 
     fn builder(&self, applied: &mut Applied, captured: Captured) -> Builder {
-        Builder {
-            captured: Mutex::new(Some(captured)),
+        Builder::New {
+            captured: Mutex::new(Some(Box::new(captured))),
             priority: if std::mem::take(&mut applied.urgent) {
                 Priority::Beside
             } else {
@@ -286,8 +297,61 @@ impl Applier {
         &self.store
     }
 
+    /// Writes a captured state as a snapshot.
+    async fn save(&self, captured: Captured, priority: Priority) -> io::Result<(SnapshotMeta, SnapshotFile)> {
+        let Captured { meta, capture, held } = captured;
+        self.log.flush().await?;
+        let body = ChunkStream::of(priority, capture.encode).map_err(|e| self.fail(e))?;
+        let saved = self.store.save(meta, capture.attachments, body).await;
+        let (meta, file) = saved.map_err(|e| self.fail(e))?;
+        {
+            let mut newest = self.newest.lock();
+            // Don't replace a newer snapshot that was received while this one was being written.
+            if newest
+                .as_ref()
+                .is_none_or(|(known, _)| known.last_log_id <= meta.last_log_id)
+            {
+                *newest = Some((meta.clone(), file.clone()));
+            }
+        }
+        drop(held);
+        self.sweep().await.map_err(|e| self.fail(e))?;
+        Ok((meta, file))
+    }
+
+    /// Makes a snapshot durable, and replaces the state by it.
+    async fn install(&self, meta: &SnapshotMeta, snapshot: SnapshotData) -> io::Result<()> {
+        let (meta, file, verified, received) = match snapshot {
+            SnapshotData::Stored(file) => (meta.clone(), file, None, None),
+            SnapshotData::Empty => return Err(io::Error::other("an empty snapshot can't be installed")),
+            SnapshotData::Received(mut draft, held) => {
+                let verified = draft.verified.take();
+                self.log.flush().await?;
+                let (meta, file) = self.store.finish(*draft).await.map_err(|e| self.fail(e))?;
+                (meta, file, verified, Some(held))
+            }
+        };
+        if let Err(fault) = self.restore(meta.clone(), file.clone(), verified, false).await {
+            // Delete a received snapshot that the state machine rejects, so that a restart uses the previous
+            // one.
+            if received.is_some() && fault.kind == FatalErrorKind::Machine {
+                self.store
+                    .remove_rejected(&file)
+                    .await
+                    .map_err(|e| self.fail(e))?;
+            }
+            let error = io::Error::other(fault.message.clone());
+            self.faults.report(fault);
+            return Err(error);
+        }
+        self.postponement.advance(*self.progress.borrow());
+        self.store.replace(&meta).await.map_err(|e| self.fail(e))?;
+        drop(received);
+        self.sweep().await.map_err(|e| self.fail(e))
+    }
+
     /// Applies entries in batches that end at checkpoints.
-    async fn apply_entries(&self, entries: Vec<Entry>) -> io::Result<()> {
+    async fn apply_entries(&self, entries: Vec<Entry>) -> Result<(), AttachmentError> {
         let mut committed: Vec<Committed> = entries.iter().map(to_committed).collect();
         let mut entries = &entries[..];
         while !entries.is_empty() {
@@ -312,7 +376,7 @@ impl Applier {
         batch: &[Entry],
         committed: Vec<Committed>,
         is_checkpoint: bool,
-    ) -> io::Result<()> {
+    ) -> Result<(), AttachmentError> {
         let Some(last) = batch.last().map(|entry| entry.log_id) else {
             return Ok(());
         };
@@ -333,7 +397,10 @@ impl Applier {
             block_in_place_if(large, || applied.machine.prepare(&committed))
         };
         if let Some(preparing) = preparing {
-            preparing.await.map_err(|e| self.fail(e))?;
+            preparing.await.map_err(|error| match error {
+                AttachmentError::Disk(error) => self.fail(error).into(),
+                damaged @ AttachmentError::Damaged { .. } => damaged,
+            })?;
         }
         let mut applied = self.applied.lock();
         block_in_place_if(large, || applied.machine.apply(committed));
@@ -427,35 +494,51 @@ impl RaftStateMachine<TypeConfig> for Applier {
         Strm: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
         let mut entries = Vec::<Entry>::new();
-        let mut responders = Vec::new();
+        let mut callers = Callers::default();
         while let Some(item) = stream.next().await {
             let (entry, responder) = item?;
+            if let Some(responder) = responder {
+                callers.push(entry.log_id, responder);
+            }
             entries.push(entry);
-            responders.push(responder);
         }
+
+        let Some(last) = entries.last().map(|entry| entry.log_id) else {
+            return Ok(());
+        };
+        if self.postponement.extend(last, &mut callers) {
+            return Ok(());
+        }
+
         let mut done = 0;
-        let mut responders = responders.into_iter();
         while done < entries.len() {
             let batch = self.log.first_batch(&entries[done..], self.batch_bytes).await?;
-            let count = batch.len();
-            self.apply_entries(batch).await?;
-            for responder in responders.by_ref().take(count).flatten() {
-                responder.send(());
+            done += batch.len();
+            match self.apply_entries(batch).await {
+                Ok(()) => callers.answer_up_to(entries[done - 1].log_id.index()),
+                Err(AttachmentError::Damaged { name, .. }) => {
+                    self.postponement.begin(name, last, callers);
+                    break;
+                }
+                Err(AttachmentError::Disk(error)) => return Err(error),
             }
-            done += count;
         }
         Ok(())
     }
 
     async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<Builder> {
         if !force {
+            if self.is_unreported.swap(false, Ordering::AcqRel) {
+                return self.newest().map(|newest| Builder::Installed(Box::new(newest)));
+            }
+
             let mut applied = self.applied.lock();
             let certified = self.certified.lock().take();
             if let Some(certified) = certified {
                 let is_newer = certified.meta.last_log_id > self.covered();
                 return is_newer.then(|| self.builder(&mut applied, certified));
             }
-            applied.awaited = !self.is_ready_for_snapshot(&applied);
+            applied.awaited = !self.is_ready_for_snapshot(&applied) || self.awaited_file().is_some();
             if applied.awaited {
                 return None;
             }
@@ -480,32 +563,8 @@ impl RaftStateMachine<TypeConfig> for Applier {
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: SnapshotData) -> io::Result<()> {
-        let (meta, file, verified, received) = match snapshot {
-            SnapshotData::Stored(file) => (meta.clone(), file, None, None),
-            SnapshotData::Empty => return Err(io::Error::other("an empty snapshot can't be installed")),
-            SnapshotData::Received(mut draft, held) => {
-                let verified = draft.verified.take();
-                self.log.flush().await?;
-                let (meta, file) = self.store.finish(*draft).await.map_err(|e| self.fail(e))?;
-                (meta, file, verified, Some(held))
-            }
-        };
-        if let Err(fault) = self.restore(meta.clone(), file.clone(), verified, false).await {
-            // Delete a received snapshot that the state machine rejects, so that a restart uses the previous
-            // one.
-            if received.is_some() && fault.kind == FatalErrorKind::Machine {
-                self.store
-                    .remove_rejected(&file)
-                    .await
-                    .map_err(|e| self.fail(e))?;
-            }
-            let error = io::Error::other(fault.message.clone());
-            self.faults.report(fault);
-            return Err(error);
-        }
-        self.store.replace(&meta).await.map_err(|e| self.fail(e))?;
-        drop(received);
-        self.sweep().await.map_err(|e| self.fail(e))
+        let _turn = self.postponement.turn.lock().await;
+        self.install(meta, snapshot).await
     }
 
     async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot<SnapshotData>>> {
@@ -516,38 +575,35 @@ impl RaftStateMachine<TypeConfig> for Applier {
     }
 }
 
-/// Writes a captured state to disk while the state machine keeps running.
-pub(crate) struct Builder {
-    captured: Mutex<Option<Captured>>,
-    priority: Priority,
-    applier: Applier,
+/// Gives openraft its next snapshot.
+pub(crate) enum Builder {
+    /// Writes a captured state to disk while the state machine keeps running.
+    New {
+        captured: Mutex<Option<Box<Captured>>>,
+        priority: Priority,
+        applier: Applier,
+    },
+    /// A peer's snapshot that has replaced postponed entries.
+    Installed(Box<(SnapshotMeta, SnapshotFile)>),
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for Builder {
     type SnapshotData = SnapshotData;
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot<SnapshotData>> {
-        let captured = self.captured.lock().take();
-        let Some(Captured { meta, capture, held }) = captured else {
-            return Err(io::Error::other("a snapshot is built once"));
-        };
-        self.applier.log.flush().await?;
-        let body = ChunkStream::of(self.priority, capture.encode).map_err(|e| self.applier.fail(e))?;
-        let store = &self.applier.store;
-        let saved = store.save(meta, capture.attachments, body).await;
-        let (meta, file) = saved.map_err(|e| self.applier.fail(e))?;
-        {
-            let mut newest = self.applier.newest.lock();
-            // Don't replace a newer snapshot that was received while this one was being written.
-            if newest
-                .as_ref()
-                .is_none_or(|(known, _)| known.last_log_id <= meta.last_log_id)
-            {
-                *newest = Some((meta.clone(), file.clone()));
+        let (meta, file) = match self {
+            Builder::Installed(installed) => (**installed).clone(),
+            Builder::New {
+                captured,
+                priority,
+                applier,
+            } => {
+                let Some(captured) = captured.get_mut().take() else {
+                    return Err(io::Error::other("a snapshot is built once"));
+                };
+                applier.save(*captured, *priority).await?
             }
-        }
-        drop(held);
-        self.applier.sweep().await.map_err(|e| self.applier.fail(e))?;
+        };
         Ok(Snapshot {
             meta,
             snapshot: SnapshotData::Stored(file),

@@ -1,6 +1,7 @@
 //! Checks whole files that no reader is waiting for: in the background, before an entry needs them, after a
 //! backup has found them damaged, and when an operator may have put them back.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
@@ -19,6 +20,39 @@ impl Attachments {
     pub fn unrepaired(&self) -> u64 {
         let damaged = self.0.damaged.lock();
         damaged.values().filter(|damage| damage.tried.is_some()).count() as u64
+    }
+
+    pub(crate) fn is_damaged(&self, name: &str) -> bool {
+        self.0.damaged.lock().contains_key(name)
+    }
+
+    /// Whether this is one of the [unrepaired](Attachments::unrepaired) files.
+    pub(crate) fn is_lost(&self, attachment: &Attachment) -> bool {
+        let damaged = self.0.damaged.lock();
+        let damage = damaged.get(&attachment.name);
+        damage.is_some_and(|damage| damage.attachment == *attachment && damage.tried.is_some())
+    }
+
+    /// Waits until a file is [unrepaired](Attachments::unrepaired) that isn't in `known`. It adds that file,
+    /// and removes those that are intact again.
+    pub async fn wait_for_loss(&self, known: &mut BTreeSet<String>) {
+        let mut changed = self.0.changed.subscribe();
+        loop {
+            let mut is_new = false;
+            {
+                let damaged = self.0.damaged.lock();
+                known.retain(|name| damaged.contains_key(name));
+                for (name, damage) in &*damaged {
+                    is_new |= damage.tried.is_some() && known.insert(name.clone());
+                }
+            }
+            if is_new {
+                return;
+            }
+
+            // Waiting on the channel can't fail, because `self` owns its sender.
+            let _ = changed.changed().await;
+        }
     }
 
     /// Makes sure that this node has an intact copy of a held file, and so can also supply it to the others.
@@ -49,7 +83,7 @@ impl Attachments {
     }
 
     fn is_trusted(&self, name: &str) -> bool {
-        let is_damaged = self.0.damaged.lock().contains_key(name);
+        let is_damaged = self.is_damaged(name);
 
         let now = Instant::now();
         let mut trusted_until = self.0.trusted_until.lock();

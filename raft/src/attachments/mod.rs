@@ -484,13 +484,19 @@ impl Attachments {
         Ok(())
     }
 
-    /// Protects the file from being swept if it is staged, or exists locally with its full length.
+    /// Protects the file from being swept if it is staged, exists locally with its full length, or is lost.
     ///
     /// # Errors
     /// A disk operation failed, or the name is invalid.
     pub(crate) async fn keep(&self, attachment: &Attachment) -> io::Result<Option<AttachmentGuard>> {
         let path = attachment.path()?;
         let hold = self.hold_between_sweeps(&attachment.name).await;
+        if self.is_lost(attachment) {
+            // The sender probably lacks it too, which would fail the transfer. So it is requested only after
+            // the verifier has missed it, and then only once.
+            let was_missed = self.0.differing.lock().remove(attachment);
+            return Ok((!was_missed).then_some(hold));
+        }
         if self.0.differing.lock().contains(attachment) {
             return Ok(None);
         }

@@ -144,6 +144,11 @@ impl Index {
         })
     }
 
+    pub(super) fn contains(&self, log_id: LogId) -> bool {
+        let slot = self.slots.get(self.position(log_id.index()));
+        slot.is_some_and(|slot| slot.log_id == log_id)
+    }
+
     /// Whether the log has this entry only in memory.
     pub(super) fn awaits_sync(&self, log_id: LogId) -> bool {
         match self.slots.get(self.position(log_id.index())) {

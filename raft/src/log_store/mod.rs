@@ -139,6 +139,11 @@ impl LogStore {
         self.index.lock().last_log_id().is_none()
     }
 
+    /// Whether the log has this entry.
+    pub(crate) fn contains(&self, log_id: LogId) -> bool {
+        self.index.lock().contains(log_id)
+    }
+
     /// Entry 0, if it is readable and at most a leader's blank entry follows it.
     pub(crate) async fn founding_entry(&self) -> Option<Entry> {
         let last = self.index.lock().last_log_id()?;
@@ -242,7 +247,7 @@ impl LogStore {
     }
 
     /// The entries of a range that exist, up to about `max_bytes` of payload but at least one.
-    async fn read(&self, start: u64, end: u64, max_bytes: usize) -> io::Result<Vec<Entry>> {
+    pub(crate) async fn read(&self, start: u64, end: u64, max_bytes: usize) -> io::Result<Vec<Entry>> {
         let found = self.index.lock().find(start, end, max_bytes);
         read::load(found).await
     }

@@ -325,6 +325,12 @@ impl Replica {
         attachments.repair(&attachment).await
     }
 
+    /// The attachment that the next committed entry needs, if no member has supplied it. The replica applies
+    /// nothing until it gets that file or a newer snapshot, and keeps asking for both.
+    pub fn awaited_file(&self) -> Option<String> {
+        self.0.applier.awaited_file()
+    }
+
     /// The replica's heartbeat interval and timeouts.
     pub fn timing(&self) -> &Timing {
         &self.0.config.timing

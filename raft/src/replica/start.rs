@@ -1,7 +1,7 @@
 //! Starts a replica: opens what is on its disk, replays the log, and spawns the background tasks.
 //!
 //! - The directory is locked before anything in it is read.
-//! - No peer is served until the committed entries are replayed.
+//! - No peer is served until the committed entries are replayed, or postponed for lack of a file.
 //! - A node whose disk is a copy, or has lost a file, is in quarantine before it makes or accepts its first
 //!   connection.
 //! - Each spawned task draws its seed from one sequence, so changing their order changes every simulated run.
@@ -455,7 +455,7 @@ async fn start_openraft(
     }
 }
 
-/// Spawns the task that accepts the peers' connections.
+/// Spawns the task that accepts the peers' connections, and asks for their snapshots if entries are postponed.
 fn serve_peers(
     listener: Box<dyn Listener>,
     context: &Arc<Context>,
@@ -481,9 +481,11 @@ fn serve_peers(
         guard: PortGuard::default(),
     });
 
-    context
-        .seeds
-        .spawn(transport::serve(listener, Arc::clone(&server)));
+    let shared = Arc::clone(&server);
+    context.seeds.spawn(async move {
+        let serving = transport::serve(listener, Arc::clone(&shared));
+        futures::future::join(serving, shared.snapshots.resume_postponed()).await;
+    });
     server
 }
 

@@ -38,15 +38,15 @@ pub(super) fn trigger_snapshots(seeds: &SeededSpawner, raft: Raft<TypeConfig, Ap
         loop {
             applier.snapshot_due().await;
 
-            // Trigger once, and then again for as long as a certified checkpoint still waits to be saved.
+            // Trigger once, and then again for as long as a snapshot is queued.
             loop {
                 if raft.trigger().snapshot().await.is_err() {
                     return;
                 }
-                if applier.has_certified() {
+                if applier.has_queued_snapshot() {
                     tokio::time::sleep(RETRIGGER_INTERVAL).await;
                 }
-                if !applier.has_certified() {
+                if !applier.has_queued_snapshot() {
                     break;
                 }
             }
@@ -363,7 +363,7 @@ pub(super) fn forget_removed(
     });
 }
 
-/// Builds the status from openraft's metrics and the applied index.
+/// Builds the status from openraft's metrics and the applied index. openraft's own includes postponed entries.
 pub(super) fn to_status(metrics: &RaftMetrics<TypeConfig>, applied: Option<u64>) -> Status {
     let membership = metrics.membership_config.membership();
     let index = |log_id: &Option<crate::types::LogId>| log_id.map(|log_id| log_id.index());
@@ -380,7 +380,7 @@ pub(super) fn to_status(metrics: &RaftMetrics<TypeConfig>, applied: Option<u64>)
         },
         last_log: metrics.last_log_index,
         committed: index(&metrics.local_committed),
-        applied: applied.max(index(&metrics.last_applied)),
+        applied,
         snapshot: index(&metrics.snapshot),
         purged: index(&metrics.purged),
         membership_at: index(metrics.membership_config.log_id()),

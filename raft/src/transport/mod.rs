@@ -34,8 +34,10 @@
 //!           3 end                                              answer: 0 · vote, or 1 · error text
 //! call      number u64 · bytes                                 answer: number u64 · bytes
 //! attachment  postcard attachment                              answer: 0, and file, chunks and end as in a snapshot, or 1 · …
-//! fetch     postcard (vote, optional committed log id)         answer: 0, and a newer snapshot as above, or 1 · …
+//! fetch     postcard (vote, optional log id) · optional 1      answer: 0, and a newer snapshot as above, or 1 · …
 //! ```
+//!
+//! The 1 at the end of a fetch asks a member without a newer snapshot to take one. Release 0.12.0 ignores it.
 //!
 //! The version fields keep their position in all future hellos. The listener picks the newest version that
 //! both sides support, so consecutive builds interoperate.
@@ -123,7 +125,8 @@ pub(crate) use reachability::Reachability;
 pub(crate) use server::{Server, serve};
 pub(crate) use snapshot::install::Installer;
 pub(crate) use standing::run as keep_standing_connections;
-pub(crate) use survey::{LastHeard, Leadership, Links, Query, Survey, is_quorum};
+pub use survey::is_quorum;
+pub(crate) use survey::{LastHeard, Leadership, Links, Query, Survey};
 
 /// How far a node takes part in Raft. Only a node in `quarantine` passes through the stages before the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -116,7 +116,7 @@ enum Needed {
 }
 
 /// Whether `nodes` include a majority of every set of voters.
-pub(crate) fn is_quorum(voters: &[BTreeSet<u64>], nodes: &BTreeSet<u64>) -> bool {
+pub fn is_quorum(voters: &[BTreeSet<u64>], nodes: &BTreeSet<u64>) -> bool {
     voters
         .iter()
         .all(|set| 2 * set.intersection(nodes).count() > set.len())

@@ -15,8 +15,8 @@ use ledger::state::ledger::CheckedEpochs;
 use ledger::{Applied, Body, Digest, Entry, Envelope, Epoch, Event, Ledger, NodeId, Outcome, Refusal};
 use parking_lot::RwLock;
 use raft::{
-    Attachments, BoxFuture, Capture, Committed, Payload, Position, RestoreError, SnapshotVerifier,
-    StateMachine,
+    AttachmentError, Attachments, BoxFuture, Capture, Committed, Payload, Position, RestoreError,
+    SnapshotVerifier, StateMachine,
 };
 use tokio::sync::{mpsc, watch};
 
@@ -261,7 +261,10 @@ impl Machine {
     }
 
     /// Decodes the entries, and loads the archived epochs that they need.
-    fn load_epochs(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, io::Result<()>>> {
+    fn load_epochs(
+        &mut self,
+        batch: &[Committed],
+    ) -> Option<BoxFuture<'static, Result<(), AttachmentError>>> {
         self.decoded.clear();
         let shared = Arc::clone(&self.ledger);
         let ledger = shared.read();
@@ -390,7 +393,7 @@ impl StateMachine for Machine {
 
     /// Writes the kept log's full chunks, and loads the archived epochs that the entries need. Halts at an
     /// entry that needs a newer build, because refusing it and continuing would make the ledger diverge.
-    fn prepare(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, io::Result<()>>> {
+    fn prepare(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, Result<(), AttachmentError>>> {
         let unknown = batch.iter().find_map(|committed| match &committed.payload {
             Payload::App(bytes) => Some((committed.index, Entry::unknown_version(bytes)?)),
             _ => None,
@@ -400,15 +403,19 @@ impl StateMachine for Machine {
             let message = format!(
                 "entry {index} of the log has version {version}, and this build knows up to {newest}: start this node with the cluster's newer build"
             );
-            return Some(Box::pin(async move { Err(io::Error::other(message)) }));
+            return Some(Box::pin(async move { Err(io::Error::other(message).into()) }));
         }
 
         let flush = self.kept_log.as_ref().and_then(KeptLog::flush);
         let load = self.load_epochs(batch);
-        match (flush, load) {
-            (Some(flush), Some(load)) => Some(Box::pin(async move { flush.await.and(load.await) })),
-            (flush, load) => flush.or(load),
-        }
+        let Some(flush) = flush else { return load };
+        Some(Box::pin(async move {
+            flush.await?;
+            if let Some(load) = load {
+                load.await?;
+            }
+            Ok(())
+        }))
     }
 
     fn apply(&mut self, batch: Vec<Committed>) {

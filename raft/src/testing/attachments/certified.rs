@@ -45,7 +45,7 @@ impl Member {
 }
 
 impl StateMachine for Member {
-    fn prepare(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, io::Result<()>>> {
+    fn prepare(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, Result<(), AttachmentError>>> {
         self.mover.prepare(batch)
     }
 

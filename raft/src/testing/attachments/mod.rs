@@ -3,6 +3,7 @@
 
 mod batch;
 mod certified;
+mod postponed;
 mod repair;
 
 use std::collections::BTreeSet;
@@ -17,7 +18,7 @@ use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use super::{Failure, Keep, MemoryDisk, MemoryNetwork};
-use crate::attachments::{Attachment, AttachmentReader, Attachments, Requester};
+use crate::attachments::{Attachment, AttachmentError, AttachmentReader, Attachments, Requester};
 use crate::state_machine::{Capture, Committed, Payload, RestoreError, StateMachine};
 use crate::{
     Config, FatalError, FatalErrorKind, NoService, PeerAddr, Replica, Role, StartError, StartOptions,
@@ -26,6 +27,8 @@ use crate::{
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The number of payloads per file.
 const MOVED: usize = 8;
+/// A payload that needs the first file.
+const CORRECTION: Bytes = Bytes::from_static(b"correction");
 
 #[derive(Default)]
 struct State {
@@ -78,13 +81,16 @@ impl Mover {
 }
 
 impl StateMachine for Mover {
-    fn prepare(&mut self, _batch: &[Committed]) -> Option<BoxFuture<'static, io::Result<()>>> {
+    fn prepare(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, Result<(), AttachmentError>>> {
         let machine = self.clone();
-        if self.needs.swap(false, Ordering::Relaxed) {
+        let has_correction = batch
+            .iter()
+            .any(|entry| entry.payload == Payload::App(CORRECTION));
+        if self.needs.swap(false, Ordering::Relaxed) || has_correction {
             return Some(Box::pin(async move {
                 let first = machine.files().swap_remove(0);
                 let read = machine.attachments.read(&first, AttachmentReader::Machine).await;
-                read.map(drop).map_err(io::Error::other)
+                read.map(drop)
             }));
         }
         (self.state.lock().open.len() >= MOVED).then(|| {

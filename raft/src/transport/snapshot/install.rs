@@ -40,6 +40,18 @@ pub(crate) struct Installer {
     pub(crate) refused: Mutex<BTreeSet<u64>>,
 }
 
+/// Ends a fetch request if the member should take a snapshot, unless it has a newer one.
+const TAKE_SNAPSHOT: &[u8] = &[1];
+
+/// Why this node receives a snapshot.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    /// It lacks entries that the leader has purged.
+    Follow,
+    /// It has the entries, but not a file that they need. No leader is involved.
+    SkipPostponed,
+}
+
 /// What is done with a received snapshot that wasn't refused.
 enum Decision {
     Install,
@@ -60,7 +72,9 @@ impl Installer {
             .await;
         }
 
-        let mut result = self.process_transfer(&mut frames, sender, &begin).await;
+        let mut result = self
+            .process_transfer(&mut frames, sender, &begin, Purpose::Follow)
+            .await;
         if matches!(result, Err(VerifyError::Invalid(_))) && self.refused.lock().insert(sender) {
             // Fetch a snapshot from another member before responding: while the leader waits, it keeps the
             // log after its snapshot.
@@ -77,14 +91,18 @@ impl Installer {
     pub(in crate::transport) async fn serve_fetch(&self, mut frames: Frames) -> io::Result<()> {
         let deadline = self.context.config.timing.snapshot_chunk;
         let request = within(deadline, "waiting for a snapshot request", frames.next()).await?;
-        let (vote, committed): (Vote, Option<LogId>) =
-            postcard::from_bytes(&request).map_err(io::Error::other)?;
+        let ((vote, known), rest): ((Vote, Option<LogId>), _) =
+            postcard::take_from_bytes(&request).map_err(io::Error::other)?;
 
         let newer = self
             .applier
             .newest()
-            .filter(|(meta, _)| meta.last_log_id > committed && !*self.context.withheld.borrow());
+            .filter(|(meta, _)| meta.last_log_id > known && !*self.context.withheld.borrow());
         let Some((meta, file)) = newer else {
+            // The member asks again.
+            if rest == TAKE_SNAPSHOT && self.applier.last_applied() > known.max(self.applier.covered()) {
+                self.raft.trigger().snapshot().await.map_err(io::Error::other)?;
+            }
             return refuse(frames, io::Error::other("no newer snapshot is available")).await;
         };
 
@@ -105,8 +123,9 @@ impl Installer {
         frames: &mut Frames,
         sender: u64,
         begin: &Begin,
+        purpose: Purpose,
     ) -> Result<Vote, VerifyError> {
-        let result = Box::pin(self.receive_and_install(frames, sender, begin)).await;
+        let result = Box::pin(self.receive_and_install(frames, sender, begin, purpose)).await;
         if let Err(VerifyError::Invalid(reason)) = &result {
             self.context.refused(sender, reason);
         }
@@ -124,6 +143,7 @@ impl Installer {
         frames: &mut Frames,
         sender: u64,
         begin: &Begin,
+        purpose: Purpose,
     ) -> Result<Vote, VerifyError> {
         let (mut draft, held) = match receive_content(&self.context, frames, &self.store, begin).await {
             Err(error) if attachment::is_forged(&error) => {
@@ -135,19 +155,28 @@ impl Installer {
         let finished = Arc::clone(&draft.finished);
 
         let _installing = self.installing.lock().await;
-        let decision = self.verify(sender, begin.vote, &mut draft).await;
+        let decision = self.verify(sender, begin.vote, &mut draft, purpose).await;
         if !matches!(decision, Ok(Decision::Install)) {
             self.store.discard(&path).await;
             decision?;
-            return self.acknowledge(begin.vote).await;
+            return match purpose {
+                Purpose::Follow => self.acknowledge(begin.vote).await,
+                Purpose::SkipPostponed => Ok(begin.vote),
+            };
         }
 
         tracing::info!(from = sender, last = ?draft.meta.last_log_id.map(|last| last.index()), "received a snapshot");
         self.store.attachments.accept_staged(&draft.attachments).await?;
         let data = SnapshotData::Received(Box::new(draft), held);
-        let vote = self.install(begin.vote, begin.meta.clone(), data).await?;
+        let vote = match purpose {
+            Purpose::Follow => self.install(begin.vote, begin.meta.clone(), data).await?,
+            Purpose::SkipPostponed => {
+                self.applier.skip_to(&begin.meta, data).await?;
+                begin.vote
+            }
+        };
 
-        // openraft ignores the snapshot if this node has a newer state or another leader by now.
+        // The snapshot is ignored if this node has a newer state or another leader by now.
         if !finished.load(Ordering::Relaxed) {
             self.store.discard(&path).await;
         }
@@ -155,8 +184,17 @@ impl Installer {
     }
 
     /// Checks that this node needs the snapshot, and that the application's verifier accepts it.
-    async fn verify(&self, sender: u64, vote: Vote, draft: &mut Draft) -> Result<Decision, VerifyError> {
-        let is_needed = |position: &Position| Some(position.last) > self.committed();
+    async fn verify(
+        &self,
+        sender: u64,
+        vote: Vote,
+        draft: &mut Draft,
+        purpose: Purpose,
+    ) -> Result<Decision, VerifyError> {
+        let is_needed = |position: &Position| match purpose {
+            Purpose::Follow => Some(position.last) > self.committed(),
+            Purpose::SkipPostponed => self.applier.can_skip_to(position.last),
+        };
         let Some(position) = Position::of(&draft.meta).filter(is_needed) else {
             return Ok(Decision::NotNeeded);
         };
@@ -222,29 +260,37 @@ impl Installer {
             if self.committed() >= refused.meta.last_log_id {
                 return;
             }
-            if let Err(error) = self.fetch(peer, &addr, refused.vote).await {
+            if let Err(error) = self.fetch(peer, &addr, refused.vote, Purpose::Follow).await {
                 tracing::debug!(peer, %error, "can't fetch a snapshot");
             }
         }
     }
 
     /// Asks one member for a snapshot that is newer than this node's state, and installs it.
-    async fn fetch(&self, peer: u64, addr: &str, vote: Vote) -> io::Result<()> {
+    pub(super) async fn fetch(&self, peer: u64, addr: &str, vote: Vote, purpose: Purpose) -> io::Result<()> {
         let mut frames = dial(&self.context, peer, addr, Lane::Fetch).await?;
-        let request = codec::encode_postcard(&(vote, self.committed()));
-        ask(
-            &mut frames,
-            self.context.config.timing.append,
-            [request, Bytes::new()],
-        )
-        .await?;
+        let (known, ending) = match purpose {
+            Purpose::Follow => (self.committed(), Bytes::new()),
+            Purpose::SkipPostponed => (self.applier.last_applied(), Bytes::from_static(TAKE_SNAPSHOT)),
+        };
+        let request = codec::encode_postcard(&(vote, known));
+        ask(&mut frames, self.context.config.timing.append, [request, ending]).await?;
 
         // The snapshot is installed under the leader's vote, whatever vote this peer sends.
         let begin = Begin {
             vote,
             ..receive_begin(&self.context, &mut frames).await?
         };
-        let result = self.process_transfer(&mut frames, peer, &begin).await;
+        let can_skip = |last| self.applier.can_skip_to(last);
+        if purpose == Purpose::SkipPostponed && !begin.meta.last_log_id.is_some_and(can_skip) {
+            return refuse(
+                frames,
+                io::Error::other("the snapshot is ahead of this node's log"),
+            )
+            .await;
+        }
+
+        let result = self.process_transfer(&mut frames, peer, &begin, purpose).await;
         respond(frames, result).await
     }
 }

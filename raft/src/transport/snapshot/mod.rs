@@ -6,6 +6,7 @@
 //! with the file that was in progress.
 
 pub(super) mod install;
+mod resume;
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,6 +1,4 @@
 //! Archive: at the end of a run, every file that a ledger refers to matches its name and its recorded digest.
-//! A process may stop because no peer supplies a file; the caller, which sees all disks, decides whether that
-//! was justified.
 //!
 //! A file name ends with the first eight bytes of the content's SHA-256, in hexadecimal. The rows of each
 //! table must match the log. A name starts with one epoch, with the first and last of a group, or with an
@@ -19,13 +17,6 @@ use crate::wording::list;
 
 /// Hexadecimal digits of a SHA-256 in a file's name.
 const DIGITS: usize = 16;
-
-/// Returns the name of the archive file that no peer could supply, if the reason `why` a process stopped has
-/// that error code.
-pub fn wanting(why: &str) -> Option<&str> {
-    let (_, rest) = why.split_once("[archive_file_lost=")?;
-    Some(rest.split_once(']')?.0)
-}
 
 /// Checks the archive of a node that has had time to repair corrupt files. `needed` holds the files that its
 /// ledger refers to, each with the recorded SHA-256.

@@ -1,4 +1,4 @@
-//! The `archive` checker: files that a ledger refers to, and stops caused by a missing file.
+//! The `archive` checker: files that a ledger refers to.
 
 use std::collections::BTreeMap;
 
@@ -49,21 +49,6 @@ fn referenced_files_must_match_their_names_and_recorded_digests() {
     assert!(
         messages.len() == 1 && messages[0].contains("ledger of n7 records digest"),
         "{messages:?}"
-    );
-}
-
-#[test]
-fn the_missing_file_is_parsed_from_the_stop_reason() {
-    let why = "disk fault: applying 7: any wording [archive_file_lost=0-seals-1.parquet]";
-    assert_eq!(archive::wanting(why), Some("0-seals-1.parquet"));
-    assert_eq!(
-        archive::wanting("disk fault: archive/0.draft: no space left"),
-        None
-    );
-    assert_eq!(
-        archive::wanting("archive/0-seals-1.parquet is damaged"),
-        None,
-        "no peer was asked for the file"
     );
 }
 

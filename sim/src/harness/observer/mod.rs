@@ -308,6 +308,8 @@ impl Observer {
         }
 
         if full_check {
+            self.excuse_waiting_nodes(world, cluster_view);
+
             // The cluster's check comes first, because the others use the voters and the serving majority
             // that it determines.
             self.check_cluster(world, cluster_view, &statuses);

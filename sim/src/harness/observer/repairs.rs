@@ -87,7 +87,7 @@ impl Observer {
                 continue;
             }
 
-            // Such a node refuses the requests that need the file, and halts at those that others accept.
+            // Such a node refuses the requests that need the file, and may wait at those that others accept.
             if self.is_irreparable(world, node, &corrupt.file.name) {
                 self.roster.lock().halted.insert(node);
                 self.watch.halted(node);

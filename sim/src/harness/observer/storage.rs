@@ -1,11 +1,13 @@
 //! Checks the nodes' disks, and that a node stops if and only if its disk gives it a reason.
 
 use checkers::Checker;
-use checkers::storage::{archive, failstop};
+use checkers::storage::failstop;
 use checkers::wal::DiskView;
+use server::gateway::Gateway;
 
 use super::Observer;
 use crate::env::world::World;
+use crate::harness::cluster::ClusterView;
 
 impl Observer {
     /// Passes newly corrupted archive files and the durable contents of all disks to the monitor.
@@ -45,28 +47,34 @@ impl Observer {
     pub(super) fn check_stops(&mut self, world: &World) {
         for stop in &world.stops()[self.stops_checked..] {
             let node = stop.node;
-            if let Some(name) = archive::wanting(&stop.why)
-                && self.is_irreparable(world, node, name)
-            {
-                self.roster.lock().halted.insert(node);
-                self.watch.halted(node);
-            }
-
             if stop.livelocked {
                 let what = format!("n{node} {}", stop.why);
                 self.watch.complain(stop.at_ms, Checker::Liveness, Some(what));
             } else if !self.excused.contains(&node) {
-                // The disk doesn't track corruption into the copy that a restart makes of a file whose sync
-                // is in doubt.
-                let has_cause = stop.disk_fault
-                    || archive::wanting(&stop.why).is_some_and(|name| is_still_corrupt(world, node, name));
-                let violation = failstop::stopped(node, has_cause, &stop.why);
+                let violation = failstop::stopped(node, stop.disk_fault, &stop.why);
                 self.watch.complain(stop.at_ms, Checker::FailStop, violation);
                 self.watch
                     .checked(Checker::FailStop, 1, "exit(s) with a valid reason");
             }
         }
         self.stops_checked = world.stops().len();
+    }
+
+    /// Counts a node as halted if it waits for a file of which no intact copy exists. It goes on only if a
+    /// majority has applied its entry.
+    pub(super) fn excuse_waiting_nodes(&mut self, world: &World, view: &ClusterView) {
+        if world.corruptions().is_empty() {
+            return;
+        }
+
+        for node in world.nodes().iter().map(|host| host.id()) {
+            if let Some(file) = view.gateway(node).and_then(Gateway::awaited_file)
+                && self.is_irreparable(world, node, &file)
+            {
+                self.roster.lock().halted.insert(node);
+                self.watch.halted(node);
+            }
+        }
     }
 
     /// Checks that no node keeps running on a failed or damaged disk.
@@ -126,13 +134,4 @@ impl Observer {
         let mut others = world.nodes().iter().filter(|host| is_source(host.id()));
         !others.any(|host| host.disk().settled(&path).as_ref() == Some(&damage.content))
     }
-}
-
-/// Whether a fault corrupted this archive file of a node, and it hasn't been repaired.
-fn is_still_corrupt(world: &World, node: u64, name: &str) -> bool {
-    let host = world.nodes().iter().find(|host| host.id() == node);
-    let content = host.and_then(|host| host.disk().settled(&format!("archive/{name}")));
-    world.corruptions().iter().any(|corruption| {
-        (corruption.node, &*corruption.name) == (node, name) && content.as_ref() != Some(&corruption.content)
-    })
 }

@@ -100,7 +100,7 @@ impl Ledger {
             "digest of an archived epoch",
         )?;
         ensure(
-            self.can_evict(&archived.book),
+            self.is_closed_and_certified(&archived.book),
             "an archived epoch that is still open",
         )?;
         self.check_leaves(archived)

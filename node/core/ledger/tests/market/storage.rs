@@ -124,3 +124,20 @@ fn a_recovery_voids_only_the_open_books() {
     assert_eq!([4, 5].map(|at| code(cluster, pair(at))), ["market_closed", "ok"]);
     assert_eq!(tick(cluster, 4 * EPOCH_MS).block, None);
 }
+
+#[test]
+fn a_sealed_epoch_stays_in_memory_until_its_orders_have_cleared() {
+    let cluster = &mut market(TERMS, &["s", "b"]);
+    run(cluster, [line("total s 3 -5"), line("epoch 3")]);
+    certify(cluster);
+    assert!(cluster.ledger.snapshot_epoch(epoch(TRADED)).is_some());
+
+    run(cluster, [pair(TRADED)]);
+    assert!(cluster.ledger.snapshot_epoch(epoch(TRADED)).is_none());
+
+    tick(cluster, GATE);
+    run(cluster, [line("epoch 3")]);
+    certify(cluster);
+    assert!(cluster.ledger.snapshot_epoch(epoch(TRADED)).is_some());
+    replay(cluster);
+}

@@ -85,6 +85,26 @@ impl FileSet {
             .collect()
     }
 
+    /// The archived epochs that differ from those of an `earlier` state of this group, each with all its files.
+    /// `None` unless both sets have the same group.
+    pub(crate) fn changes_since(&self, earlier: &FileSet) -> Option<Vec<(Epoch, Vec<Attachment>)>> {
+        if self.group.is_empty() || self.group != earlier.group || self.epochs.len() != earlier.epochs.len() {
+            return None;
+        }
+
+        let mut changes = Vec::new();
+        for (stored, before) in self.epochs.iter().zip(&earlier.epochs) {
+            if stored.epoch != before.epoch || stored.part != before.part {
+                return None;
+            }
+            if stored.is_archived && stored != before {
+                let files = self.group.iter().chain(&stored.own).map(attachment);
+                changes.push((stored.epoch, files.collect()));
+            }
+        }
+        Some(changes)
+    }
+
     pub(crate) fn lacks_digests(&self) -> bool {
         self.epochs.iter().any(StoredEpoch::lacks_digest)
     }

@@ -56,8 +56,18 @@ impl Archive {
     /// Loads archived epochs into memory for the entries that need them.
     ///
     /// # Errors
-    /// A disk operation failed, or a file is damaged and no other node supplied it. Either stops the replica.
-    pub(crate) async fn load(&self, mut epochs: BTreeSet<Epoch>) -> io::Result<()> {
+    /// A disk operation failed, which stops the replica. Or a file is damaged and no other node supplied it,
+    /// which makes the entries wait.
+    pub(crate) async fn load(&self, epochs: BTreeSet<Epoch>) -> Result<(), AttachmentError> {
+        let loaded = self.load_in_batches(epochs).await;
+        if loaded.is_err() {
+            // No entry follows for now. Without evictions there might be no room for the next attempt.
+            self.applied(&mut self.ledger.write(), false);
+        }
+        loaded
+    }
+
+    async fn load_in_batches(&self, mut epochs: BTreeSet<Epoch>) -> Result<(), AttachmentError> {
         while !epochs.is_empty() {
             let mut decoded = Vec::new();
             let mut stored = Vec::new();
@@ -75,8 +85,8 @@ impl Archive {
                 }
             }
 
-            let read = self.read_epochs(&stored, AttachmentReader::Machine).await;
-            decoded.extend(read.map_err(fatal)?.into_iter().map(Arc::new));
+            let read = self.read_epochs(&stored, AttachmentReader::Machine).await?;
+            decoded.extend(read.into_iter().map(Arc::new));
             self.make_resident(decoded);
         }
         Ok(())
@@ -153,18 +163,5 @@ impl Archive {
             }
             Ok(decoded)
         })
-    }
-}
-
-/// Converts a read error of the state machine, which stops the node. Only text leaves a process that exits,
-/// so a file that couldn't be repaired is also named in a fixed form for programs:
-/// `[archive_file_lost=NAME]`.
-fn fatal(why: AttachmentError) -> io::Error {
-    match why {
-        AttachmentError::Disk(error) => error,
-        AttachmentError::Damaged { ref name, .. } => io::Error::new(
-            io::ErrorKind::InvalidData,
-            format!("{why} [archive_file_lost={name}]"),
-        ),
     }
 }

@@ -7,8 +7,8 @@
 //!
 //! The ledger and snapshots refer only to durable files, and every read is checked against a SHA-256. A
 //! damaged file is fetched from another node; meanwhile reads of its epoch are refused and an entry that
-//! needs it waits. If no node has it, that entry stops the node with an error that names the file, so the
-//! gateway keeps such entries out of the log.
+//! needs it waits. If no node has it, the entry waits on, unless a peer's snapshot replaces it. So the
+//! gateway logs only entries that a majority can apply.
 //!
 //! The shadow ledger trusts an epoch that is loaded from this node's archive.
 

@@ -42,6 +42,8 @@ pub struct Health {
     pub(crate) started_empty: bool,
     /// The number of damaged or missing archive files that no other node has supplied.
     pub(crate) unrepaired_files: u64,
+    /// The one of them without which this node can't apply the next entry.
+    pub(crate) awaited_file: Option<String>,
     /// When this process last finished checking its archive and its snapshot.
     pub(crate) storage_checked_at: Option<ledger::Timestamp>,
     /// The end of this node's log.

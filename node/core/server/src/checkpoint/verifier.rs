@@ -1,6 +1,6 @@
 //! Decides whether a running node takes over a snapshot, from a peer or from its own disk.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
@@ -8,12 +8,13 @@ use std::sync::{Arc, OnceLock, Weak};
 use bytes::Bytes;
 use futures::future::join_all;
 use ledger::checkpoint::Anchor;
-use ledger::{Digest, Ledger, NodeId};
+use ledger::{Digest, Epoch, Ledger, NodeId};
 use parking_lot::{Mutex, RwLock};
-use raft::{BoxFuture, Disk, Offer, Position, Replica, SnapshotVerifier, VerifyError};
+use raft::{Attachment, BoxFuture, Disk, Offer, Position, Replica, SnapshotVerifier, VerifyError, is_quorum};
 
 use super::files::{Known, check_files, run_check};
 use super::snapshot::Snapshot;
+use crate::archive::attachment;
 use crate::archive::file_set::FileSet;
 use crate::audit::kept_log::KeptLog;
 use crate::gateway::peer_protocol::{self, Request, Response};
@@ -154,7 +155,7 @@ impl Verifier {
         }
 
         // What this node's ledger adds to the anchor holds only for checkpoints after its last entry.
-        let (anchor, sets) = {
+        let (anchor, mut sets) = {
             let own = status::read_async(&self.local.ledger).await;
             if own.applied() >= Some(offer.position.index()) {
                 return Err(io::Error::other("this node is already past the snapshot").into());
@@ -166,6 +167,11 @@ impl Verifier {
             .map_err(VerifyError::Invalid)?;
         self.check_history(&snapshot, offer.sender).await?;
 
+        if offer.attachments.iter().any(|file| offer.is_lost(file)) {
+            self.add_vouched_sets(&mut sets, FileSet::all(&snapshot.ledger), offer)
+                .await;
+        }
+
         let kept = self
             .local
             .kept_log
@@ -173,6 +179,54 @@ impl Verifier {
             .map(|log| log.contents())
             .unwrap_or_default();
         check_files(snapshot, offer.attachments, offer, &Known { sets, kept }).await
+    }
+
+    /// A group with a lost file can't be read, and so its supplements can't be checked. Such a set counts as
+    /// `known` if a majority of the voters uses the same files, which is as good as their certificate.
+    async fn add_vouched_sets(
+        &self,
+        known: &mut BTreeMap<Epoch, FileSet>,
+        offered: BTreeMap<Epoch, FileSet>,
+        offer: &Offer<'_>,
+    ) {
+        for (first_epoch, set) in offered {
+            let has_lost_file = set
+                .files()
+                .into_iter()
+                .any(|file| offer.is_lost(&attachment(file)));
+            if has_lost_file
+                && let Some(changes) = known.get(&first_epoch).and_then(|own| set.changes_since(own))
+                && self.is_vouched_for(changes, offer.position).await
+            {
+                known.insert(first_epoch, set);
+            }
+        }
+    }
+
+    /// Whether a majority of a snapshot's voters has archived each of these epochs in these files.
+    async fn is_vouched_for(&self, epochs: Vec<(Epoch, Vec<Attachment>)>, position: &Position) -> bool {
+        if epochs.is_empty() {
+            return true;
+        }
+        let Some(replica) = self.local.replica() else {
+            return false;
+        };
+
+        let claims = Vec::from_iter(epochs.into_iter().map(|(epoch, files)| (epoch.get(), files)));
+        let mut voters = BTreeSet::from_iter(position.voters().iter().flatten().copied());
+        voters.remove(&self.local.node);
+        let asking = voters
+            .iter()
+            .map(|voter| ask(&replica, *voter, Request::UsesFiles(claims.clone())));
+        let answers = join_all(asking).await;
+
+        let mut agreeing = BTreeSet::new();
+        for (voter, answer) in voters.into_iter().zip(answers) {
+            if answer == Some(Response::UsesFiles(true)) {
+                agreeing.insert(voter);
+            }
+        }
+        is_quorum(position.voters(), &agreeing)
     }
 
     /// Refuses a snapshot that lacks the block which this node signed last. Its certificate, if it has one,

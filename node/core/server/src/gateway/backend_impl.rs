@@ -243,6 +243,7 @@ impl Backend for Gateway {
             has_lost_data: self.inner.replica.data_loss().is_some(),
             started_empty: self.inner.replica.started_empty(),
             unrepaired_files: self.inner.archive.attachments().unrepaired(),
+            awaited_file: self.inner.replica.awaited_file(),
             storage_checked_at: *self.inner.storage_checked_at.lock(),
             last_entry: LastEntry { term, index },
             stalls,

@@ -147,8 +147,13 @@ impl Gateway {
 
         self.await_readable(&envelope.action, until.first).await?;
         self.pace_sealing(&envelope.action, until).await;
-        let archive_budget = self.room_for_archived(&envelope.action, until).await?;
-        if archive_budget.is_some() {
+        let _archive_budget = self.room_for_archived(&envelope.action, until).await?;
+        let needs_files = !self
+            .read_ledger()
+            .await
+            .needs_on_any_node(&envelope.action)
+            .is_empty();
+        if needs_files {
             // Boxed, so that the futures of ordinary writes stay small.
             let mut intact = IntactFiles::default();
             Box::pin(self.check_needed_files(&envelope.action, &mut intact, until.first)).await?;

@@ -276,8 +276,8 @@ impl Gateway {
         }
     }
 
-    /// Fails if this node was removed or its disk hangs. It gets no more entries, so it would serve stale
-    /// data and never learn a write's outcome.
+    /// Fails if this node was removed, its disk hangs, or it waits for a file. It applies no more entries, so
+    /// it would serve stale data and never learn a write's outcome.
     fn check_member(&self) -> Result<(), RequestError> {
         if self.prober().is_removed() {
             return Err(RequestError::Removed);
@@ -285,7 +285,17 @@ impl Gateway {
         if self.inner.disk_watchdog.is_hung() {
             return Err(RequestError::DiskHung);
         }
+        if let Some(file) = self.awaited_file() {
+            let what =
+                "damaged or missing, and this node can't apply the next log entry without it".to_owned();
+            return Err(RequestError::FileLost { file, what });
+        }
         Ok(())
+    }
+
+    /// The archive file without which this node can't apply the next entry.
+    pub fn awaited_file(&self) -> Option<String> {
+        self.inner.replica.awaited_file()
     }
 
     /// The stalls that the status and the metrics report.

@@ -8,8 +8,8 @@ use std::sync::{Arc, OnceLock, Weak};
 use bytes::Bytes;
 use ledger::base::canonical::Canonical;
 use ledger::log::block::Attestation;
-use ledger::{Envelope, Refusal};
-use raft::{BoxFuture, ReadError, Replica, Service};
+use ledger::{Envelope, Epoch, Ledger, Refusal};
+use raft::{Attachment, BoxFuture, ReadError, Replica, Service};
 use tokio::sync::{Mutex, mpsc, oneshot};
 
 use super::admission::archive_budget;
@@ -20,6 +20,7 @@ use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
 use super::{Gateway, Inner, membership_check};
+use crate::archive::attachment;
 use crate::backend::{Backend, RequestError};
 use crate::bill::{Caveats, Findings, Query};
 use crate::billing::Claim;
@@ -325,8 +326,29 @@ impl PeerService {
             }
             Request::SeenVersion => Response::SeenVersion(self.prober.seen_version()),
             Request::Status => self.status().map_or(Response::Busy, Response::Status),
+
+            Request::CheckFiles(epochs) => match self.gateway() {
+                Some(gateway) => Box::pin(gateway.check_files_for_peer(epochs)).await,
+                None => Response::Busy,
+            },
+            Request::UsesFiles(claims) => {
+                let ledger = self.view.read_original().await;
+                Response::UsesFiles(
+                    claims
+                        .iter()
+                        .all(|(epoch, files)| uses_files(&ledger, *epoch, files)),
+                )
+            }
         }
     }
+}
+
+/// Whether a ledger has archived an epoch in exactly these files.
+fn uses_files(ledger: &Ledger, epoch: u64, files: &[Attachment]) -> bool {
+    let archived = Epoch::new(epoch)
+        .ok()
+        .and_then(|epoch| ledger.archived_epoch(epoch));
+    archived.is_some_and(|(own, _)| own.iter().map(attachment).eq(files.iter().cloned()))
 }
 
 /// The response to a peer's proposal.

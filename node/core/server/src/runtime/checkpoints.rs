@@ -150,6 +150,8 @@ impl Checkpoints {
         };
         if is_due
             && self.is_required()
+            // A leader that applies nothing would never see its checkpoint, and log ever more.
+            && replica.awaited_file().is_none()
             && let Err(error) = replica.propose(vec![ENTRY.clone()]).await
         {
             tracing::debug!(%error, "proposing a checkpoint failed");

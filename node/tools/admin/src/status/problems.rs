@@ -53,7 +53,7 @@ pub fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off: &[u64]
         problems.extend(hung_disk(status));
         problems.extend(reference.and_then(|reference| key(status, reference)));
         problems.extend(skew(status));
-        problems.extend(damaged_files(status));
+        problems.extend(awaited_file(status).or_else(|| damaged_files(status)));
         problems.extend(unknown_key(status, &members));
     }
     problems.extend(members.iter().copied().find_map(refusing_values));
@@ -74,6 +74,7 @@ pub fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off: &[u64]
         stuck.contains(&status.node)
             && !cut_off.contains(&status.node)
             && !status.disk_hung
+            && status.awaited_file.is_none()
             && !unknown_keys::explain(status, &members)
     };
     problems.extend(
@@ -248,6 +249,17 @@ fn hung_disk(status: &Status) -> Option<Problem> {
     );
     let remedy = "it counts as failed until the disk responds, so stop no other node; check its volume and the kernel's log, or replace it";
     Some(Problem::new(status.node, Failure::Unavailable, &what, remedy))
+}
+
+fn awaited_file(status: &Status) -> Option<Problem> {
+    let file = status.awaited_file.as_ref()?;
+    let what = format!("waits for the archive file {file}, which its next log entry needs");
+    let remedy = format!(
+        "start the nodes that may have the file or have applied that entry, or copy the file from a backup into \
+         node-{}/disk/archive in its data directory. It then goes on by itself",
+        status.node
+    );
+    Some(Problem::new(status.node, Failure::Unavailable, &what, &remedy))
 }
 
 fn damaged_files(status: &Status) -> Option<Problem> {

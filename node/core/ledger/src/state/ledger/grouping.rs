@@ -248,7 +248,7 @@ impl Ledger {
         let describe = |(epoch, book): (&Epoch, &Arc<Book>)| Waiting {
             epoch: *epoch,
             size: MemoryUsage::of(book),
-            evictable: self.can_evict(book),
+            evictable: self.can_evict(*epoch, book),
             newest_block: book.newest_block,
         };
         self.epochs.unplanned().filter(waits).map(describe).collect()
@@ -283,7 +283,7 @@ impl Ledger {
             .closed()
             .flat_map(|epochs| released.range(epochs))
             .filter_map(|epoch| Some((*epoch, self.epochs.get(epoch)?)))
-            .filter(|(_, book)| self.can_evict(book))
+            .filter(|(epoch, book)| self.can_evict(*epoch, book))
     }
 
     /// Shares the data of all epochs that [`ArchiveTask::Epoch`] would name in turn. They are not scanned

@@ -46,7 +46,7 @@ impl Ledger {
             }
         }
 
-        // The entries also clear the books whose gate has come.
+        // The entries also clear the books whose gate has come. Release 0.12.0 archived such epochs.
         let due = self.markets.gates.iter().take_while(|(gate, _, _)| *gate <= now);
         let due = due.map(|(_, _, epoch)| *epoch);
         needed.extend(due.filter(|epoch| self.archive.contains(*epoch)));
@@ -96,18 +96,30 @@ impl Ledger {
     /// The archived epochs that an action touches.
     pub fn needs_of(&self, action: &Action) -> BTreeSet<Epoch> {
         let mut needed = BTreeSet::new();
-        self.add_needs(action, &mut needed);
+        // An empty archive has no epochs to load.
+        if !self.archive.epochs.is_empty() {
+            self.add_needs(action, &mut needed, |epoch| self.archive.contains(epoch));
+        }
         needed
     }
 
-    fn add_needs(&self, action: &Action, needed: &mut BTreeSet<Epoch>) {
-        // An empty archive has no epochs to load.
-        if self.archive.epochs.is_empty() {
-            return;
-        }
+    /// Like [`Ledger::needs_of`], and also the epochs that are back in memory here, but that another node may
+    /// have evicted again.
+    pub fn needs_on_any_node(&self, action: &Action) -> BTreeSet<Epoch> {
+        let may_be_evicted = |epoch: Epoch| {
+            self.group_of(epoch).is_some() && self.epochs.get(&epoch).is_some_and(|book| book.is_closed())
+        };
 
+        let mut needed = BTreeSet::new();
+        self.add_needs(action, &mut needed, |epoch| {
+            self.archive.contains(epoch) || may_be_evicted(epoch)
+        });
+        needed
+    }
+
+    fn add_needs(&self, action: &Action, needed: &mut BTreeSet<Epoch>, is_in_files: impl Fn(Epoch) -> bool) {
         let mut touch = |epoch: Epoch| {
-            if self.archive.contains(epoch) {
+            if is_in_files(epoch) {
                 needed.insert(epoch);
             }
         };

@@ -100,6 +100,9 @@ pub struct Status {
     /// The number of archive files that this node has found damaged or missing, and that no other node could
     /// supply.
     pub damaged_files: u64,
+    /// The name of the archive file without which this node can't apply the next log entry; null if it waits
+    /// for none.
+    pub awaited_file: Option<String>,
     /// When this node last finished checking its archive and its snapshot for damage, in milliseconds since
     /// 1970; null until the first check after its start has ended.
     pub storage_checked_at: Option<u64>,

@@ -56,6 +56,11 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
         Some(_) => {}
     }
 
+    if let Some(file) = &health.awaited_file {
+        missing.push(format!(
+            "the next log entry needs archive/{file}, which no node has supplied"
+        ));
+    }
     missing.extend(status.alarms.iter().map(|alarm| format!("alarm: {alarm}")));
     missing
 }

@@ -3,7 +3,7 @@
 
 mod groups;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
@@ -66,6 +66,10 @@ pub(crate) struct Observations {
     days: Days,
     /// The window's epochs that have statements.
     booked: Vec<Epoch>,
+    /// The epochs that must be read. The others are left out if their file is lost.
+    required: Range<u64>,
+    /// The epochs that were left out, by the name of that file.
+    lost: BTreeMap<String, EpochSet>,
     meters: BTreeMap<u32, WatchedMeter>,
     history_bytes: usize,
     with_energy: EpochSet,
@@ -84,6 +88,8 @@ impl Observations {
                 .epochs()
                 .filter(|epoch| window.contains(&epoch.get()))
                 .collect(),
+            required: window,
+            lost: BTreeMap::new(),
             entry,
             days,
             meters: BTreeMap::new(),
@@ -95,6 +101,20 @@ impl Observations {
             cap_histories: CapHistories::default(),
             groups: Groups::default(),
         }
+    }
+
+    /// Allows leaving out the other epochs if their file is lost.
+    pub(crate) fn require_only(&mut self, epochs: Range<u64>) {
+        self.required = epochs;
+    }
+
+    /// The epochs that were left out, by the name of their lost file.
+    pub(crate) fn lost(&self) -> &BTreeMap<String, EpochSet> {
+        &self.lost
+    }
+
+    pub(crate) fn watches_caps(&self) -> bool {
+        !self.owners.is_empty()
     }
 
     pub(crate) fn watch_meter(&mut self, meter: u32, epochs: &EpochSet) {
@@ -348,9 +368,48 @@ impl Observations {
 }
 
 impl Archive {
-    /// Adds all epochs of the window.
+    /// Adds all epochs of the window, except those that aren't required and whose file is lost.
     pub(crate) async fn observe(&self, observations: &mut Observations) -> Result<(), AttachmentError> {
-        let epochs = observations.booked.clone();
+        let mut remaining = VecDeque::from(observations.booked.clone());
+        while let Err(error) = self.observe_remaining(observations, &mut remaining).await {
+            let AttachmentError::Damaged {
+                name, is_lost: true, ..
+            } = &error
+            else {
+                return Err(error);
+            };
+
+            let lost = self.epochs_in_file(name, &remaining);
+            if lost.is_empty() || !lost.within(observations.required.clone()).is_empty() {
+                return Err(error);
+            }
+            remaining.retain(|epoch| !lost.contains(epoch.get()));
+            observations.lost.insert(name.clone(), lost);
+        }
+        Ok(())
+    }
+
+    /// Those of these epochs that are archived in this file.
+    fn epochs_in_file(&self, name: &str, epochs: &VecDeque<Epoch>) -> EpochSet {
+        let ledger = self.view.read();
+        let is_in_file = |epoch: &&Epoch| {
+            let archived = ledger.archived_epoch(**epoch);
+            archived.is_some_and(|(files, _)| files.iter().any(|file| file.name == name))
+        };
+        epochs
+            .iter()
+            .filter(is_in_file)
+            .map(|epoch| epoch.get())
+            .collect()
+    }
+
+    /// Removes each epoch from `remaining` once it is added.
+    async fn observe_remaining(
+        &self,
+        observations: &mut Observations,
+        remaining: &mut VecDeque<Epoch>,
+    ) -> Result<(), AttachmentError> {
+        let epochs = Vec::from(remaining.clone());
         let wanted = if observations.owners.is_empty() {
             Wanted::Statements
         } else {
@@ -362,6 +421,7 @@ impl Archive {
                 EpochData::Resident(ledger) => observations.add_resident(ledger, epoch),
                 EpochData::Archived(tables) => observations.add_archived(epoch, tables)?,
             }
+            remaining.pop_front();
             Ok(())
         })
         .await

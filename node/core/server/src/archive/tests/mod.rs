@@ -520,10 +520,11 @@ async fn an_entry_that_needs_a_damaged_epoch_is_not_applied() {
         .to_vec();
     let path = format!("archive/{}", files[0].name);
     std::fs::write(directory.path().join(&path), "no Parquet").expect("a disk");
+    archive.pause_evictions();
     let refused = archive.load([epoch(7)].into()).await.expect_err("it is damaged");
     assert!(refused.to_string().contains(&path), "{refused}");
-    let code = format!("[archive_file_lost={}]", files[0].name);
-    assert!(refused.to_string().ends_with(&code), "{refused}");
+    assert!(matches!(refused, AttachmentError::Damaged { name, .. } if name == files[0].name));
+    assert!(!archive.is_applying(), "evictions go on meanwhile");
 }
 
 #[tokio::test]

@@ -56,6 +56,8 @@ pub(crate) enum Finding {
     NotEnded(EpochSet),
     /// There are too many meters or values to check them all.
     Unchecked,
+    /// The archive file of this name is lost, and has days around the period that could show a flaw.
+    LostDays(String),
     Waiting(Waiting),
     /// The asset has energy in these epochs before its first PPA begins.
     BeforeFirstPpa(EpochSet),

@@ -24,6 +24,7 @@ mod found;
 mod gaps;
 mod groups;
 mod idle;
+mod lost_days;
 mod pools;
 mod sides;
 mod sight;
@@ -97,6 +98,7 @@ async fn investigate(
 
     let mut found = raft::block_in_place(|| {
         let mut found = flaws::of(case, sides, &survey);
+        found.extend(lost_days::of(case, &survey));
         found.extend(idle::of(case, sides, &survey.observations));
         found.extend(dates::of(case, &survey.observations));
         found.extend(suspects.findings(case, sides, &survey.observations));

@@ -210,7 +210,7 @@ fn cause_of(found: &Found, sight: &dyn Sight) -> Option<Cause> {
 
     Some(match &found.finding {
         Finding::NotEnded(epochs) => about_ppa(Kind::PeriodNotEnded, Some(epochs)),
-        Finding::Unchecked => Cause::new(Kind::Unchecked),
+        Finding::Unchecked | Finding::LostDays(_) => Cause::new(Kind::Unchecked),
         Finding::Waiting(Waiting::Signed | Waiting::Change) => about_ppa(Kind::AwaitsApproval, None),
         Finding::Waiting(Waiting::RivalChange | Waiting::SignedRival) => {
             about_hidden_ppa(Kind::AwaitsApproval)

@@ -70,6 +70,7 @@ impl Survey {
     fn plan(case: &Case<'_>, sides: &Sides<'_>, margin: u64) -> Option<Survey> {
         let start = case.period.start.saturating_sub(margin);
         let mut observations = case.observations(start..case.period.end + margin);
+        observations.require_only(case.period.clone());
         if observations.is_too_large(case.ledger) {
             return None;
         }

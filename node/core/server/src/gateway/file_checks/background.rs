@@ -38,6 +38,22 @@ impl Gateway {
             biased;
             _ = stopping.wait_for(|stopping| *stopping) => {}
             () = passes => {}
+            () = self.snapshot_after_losses() => {}
+        }
+    }
+
+    /// Takes a snapshot whenever a file turns out to be lost. A restart would otherwise replay the entries that
+    /// have needed it.
+    async fn snapshot_after_losses(&self) {
+        let replica = self.replica();
+        let mut lost = BTreeSet::new();
+        loop {
+            self.inner.archive.attachments().wait_for_loss(&mut lost).await;
+
+            // A node that already waits for a file gets a snapshot from its peers, if at all.
+            while replica.awaited_file().is_none()
+                && replica.trigger_snapshot(SNAPSHOT_TIMEOUT).await == Err(WaitError::Deadline)
+            {}
         }
     }
 

@@ -55,6 +55,8 @@ fn request(request: Request) -> Label {
         Request::RequiresCertificates => "need for certified snapshots",
         Request::SeenVersion => "entry version",
         Request::Status => "status",
+        Request::CheckFiles(_) => "check of archive files",
+        Request::UsesFiles(_) => "files of archived epochs",
     };
     Label::new(MessageKind::Query, subject)
 }
@@ -97,6 +99,8 @@ fn response(response: Response) -> Label {
         | Response::CheckpointSignatures(_)
         | Response::RequiresCertificates(_)
         | Response::SeenVersion(_)
+        | Response::LostFile(_)
+        | Response::UsesFiles(_)
         | Response::Status(_) => "ok",
     };
     Label::new(MessageKind::Answer, detail)

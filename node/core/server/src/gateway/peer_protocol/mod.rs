@@ -53,6 +53,12 @@ pub(crate) enum Request {
     ConfirmBillWithFindings(Query, Caveats, String),
     /// [`Request::ConfirmRun`] for a run that records these accepted causes.
     ConfirmRunWith(crate::community::Query, causes::Accepted),
+    /// Asks any voter whether it has intact files for those of these epochs that it has archived. Release
+    /// 0.12.0 answers `Malformed`.
+    CheckFiles(Vec<u64>),
+    /// Asks any voter whether it has archived each of these epochs in exactly these files. Release 0.12.0
+    /// answers `Malformed`.
+    UsesFiles(Vec<(u64, Vec<raft::Attachment>)>),
 }
 
 impl Request {
@@ -121,6 +127,11 @@ pub(crate) enum Response {
     SeenVersion(u8),
     /// The answer to [`Request::Status`], as JSON; a node that is starting answers `Busy`.
     Status(Bytes),
+    /// The answer to [`Request::CheckFiles`]: the name of a lost file, if there is one. A node that can't tell
+    /// in time answers `Busy`.
+    LostFile(Option<String>),
+    /// The answer to [`Request::UsesFiles`].
+    UsesFiles(bool),
 }
 
 const VERSION: u8 = 1;

@@ -166,6 +166,10 @@ impl<'a> Wording<'a> {
                     cause,
                 )]
             }
+            Kind::Unchecked if let Finding::LostDays(file) = &found.finding => advice(&format!(
+                "The values are compared with the days around the period, and no node has an intact copy of archive/{file}. \
+                 Have that file restored from a backup"
+            )),
             Kind::Unchecked => advice("The bill depends on too many values, so bill a shorter period"),
         }
     }

@@ -111,6 +111,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         configured_cluster: health.configured_cluster.map(Hex),
         quarantine: health.is_quarantined.then(|| quarantine.to_owned()),
         damaged_files: health.unrepaired_files,
+        awaited_file: health.awaited_file.clone(),
         storage_checked_at: health.storage_checked_at.map(ledger::Timestamp::get),
         last_entry: health.last_entry,
         time_zone: health.time_zone.clone(),
