@@ -143,7 +143,7 @@ impl Ledger {
         for (epoch, _) in self.archive.groups.members(first) {
             if let Some(book) = self.epochs.get(&epoch) {
                 newest_block = newest_block.max(book.newest_block);
-                has_open_epoch |= !self.can_evict(book);
+                has_open_epoch |= !self.can_evict(epoch, book);
             }
         }
 
