@@ -65,6 +65,13 @@ fn first_file(cluster: &Cluster, id: u64) -> PathBuf {
         .expect("a file")
 }
 
+/// The last index that a node's newest snapshot covers.
+fn newest_snapshot(cluster: &Cluster, id: u64) -> Option<u64> {
+    let folder = fs::read_dir(cluster.path(&format!("data/node-{id}/disk/snapshot"))).ok()?;
+    let index = |path: PathBuf| name(&path).strip_suffix(".snap")?.parse().ok();
+    folder.flatten().filter_map(|file| index(file.path())).max()
+}
+
 fn name(path: &Path) -> String {
     path.file_name().expect("a name").to_string_lossy().into_owned()
 }
@@ -312,7 +319,7 @@ fn gate_nodes_that_have_noticed_a_loss_can_all_restart() {
     is_refused_for(&cluster, 1, "balancing.addSettlement", &late_value(START), &file);
     for id in cluster.ids() {
         eventually("a snapshot covers the late value", SOON, || {
-            metric(&cluster, id, "snapshot_index").filter(|index| Some(*index) >= booked["index"].as_u64())
+            newest_snapshot(&cluster, id).filter(|index| Some(*index) >= booked["index"].as_u64())
         });
     }
 

@@ -241,7 +241,7 @@ impl Applier {
             } else {
                 Priority::Behind
             },
-            applier: self.clone(),
+            applier: Box::new(self.clone()),
         }
     }
 
@@ -581,7 +581,7 @@ pub(crate) enum Builder {
     New {
         captured: Mutex<Option<Box<Captured>>>,
         priority: Priority,
-        applier: Applier,
+        applier: Box<Applier>,
     },
     /// A peer's snapshot that has replaced postponed entries.
     Installed(Box<(SnapshotMeta, SnapshotFile)>),

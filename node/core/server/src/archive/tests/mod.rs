@@ -523,7 +523,7 @@ async fn an_entry_that_needs_a_damaged_epoch_is_not_applied() {
     archive.pause_evictions();
     let refused = archive.load([epoch(7)].into()).await.expect_err("it is damaged");
     assert!(refused.to_string().contains(&path), "{refused}");
-    assert!(matches!(refused, AttachmentError::Damaged { name, .. } if name == files[0].name));
+    assert!(matches!(refused, raft::AttachmentError::Damaged { name, .. } if name == files[0].name));
     assert!(!archive.is_applying(), "evictions go on meanwhile");
 }
 
