@@ -131,7 +131,7 @@ fn compare(choices: &[(u8, u8, u8)], coins: &[u8]) -> Archiving {
     for epoch in plain.epochs().collect::<Vec<_>>() {
         if archiving.ledger.uncached_files(epoch).is_some() {
             archiving.load(epoch);
-            let (own, loaded) = (plain.export(), archiving.ledger.export_epoch(epoch));
+            let (own, loaded) = (plain.export(), archiving.ledger.export_epochs(&[epoch]));
             let own = own.events().filter_map(|event| of_epoch(event, epoch));
             assert!(own.eq(loaded.events()));
         }

@@ -37,8 +37,8 @@ pub struct Export {
     directions: BTreeMap<Handle, MeterDirection>,
     /// The markets, and the length of an epoch.
     markets: Option<(Shared<Markets>, u64)>,
-    /// If set, restricts the export to this epoch and omits state that belongs to no epoch.
-    only: Option<Epoch>,
+    /// Whether the export omits all that doesn't belong to the epochs of its books.
+    is_partial: bool,
 }
 
 impl Ledger {
@@ -54,38 +54,32 @@ impl Ledger {
             dated: self.assets.dated().clone(),
             directions: self.safeguards.directions.clone(),
             markets: self.epoch_ms().map(|ms| (self.markets.clone(), ms)),
-            ..self.export_without_books(None)
+            is_partial: false,
+            ..self.export_epochs(&[])
         }
     }
 
-    /// Exports one epoch for the shadow ledger: contract bookings, journals and approvals.
-    pub fn export_epoch(&self, epoch: Epoch) -> Export {
-        let book = self.epochs.get(&epoch);
-        Export {
-            books: book.map(|book| (epoch, Arc::clone(book))).into_iter().collect(),
-            ..self.export_without_books(Some(epoch))
-        }
-    }
-
-    /// What every export has: the tables that resolve the numbers in statements, and the rules in force.
-    fn export_without_books(&self, only: Option<Epoch>) -> Export {
+    /// Exports some epochs for the shadow ledger: contract bookings, journals and approvals. Like every
+    /// export, it has the tables that resolve the numbers in statements, and the rules in force.
+    pub fn export_epochs(&self, epochs: &[Epoch]) -> Export {
+        let book = |epoch: &Epoch| Some((*epoch, Arc::clone(self.epochs.get(epoch)?)));
         Export {
             assets: self.assets.records().clone(),
             contracts: self.contracts.records().clone(),
             firsts: self.contracts.firsts().clone(),
             rosters: Vec::new(),
-            books: Vec::new(),
+            books: epochs.iter().filter_map(book).collect(),
             in_force: self.in_force.clone(),
             dated: BTreeMap::new(),
             directions: BTreeMap::new(),
             markets: None,
-            only,
+            is_partial: true,
         }
     }
 }
 
 impl Export {
-    /// Moves each epoch that has seals into an export of its own, like that of [`Ledger::export_epoch`], so
+    /// Moves each epoch that has seals into an export of its own, like that of [`Ledger::export_epochs`], so
     /// that it can be read on demand.
     pub fn split_off_sealed(&mut self) -> Vec<(Epoch, Export)> {
         let sealed = self.books.extract_if(.., |(_, book)| book.sealed > 0);
@@ -100,7 +94,7 @@ impl Export {
                 dated: BTreeMap::new(),
                 directions: BTreeMap::new(),
                 markets: None,
-                only: Some(epoch),
+                is_partial: true,
             };
             (epoch, export)
         };
@@ -114,7 +108,7 @@ impl Export {
     /// sealed and is never a contract partner.
     pub fn events(&self) -> impl Iterator<Item = Event> + '_ {
         let rules = self.in_force.rules.number();
-        let adopted = (rules > 1 && self.only.is_none()).then_some(Event::RulesAdopted { rules });
+        let adopted = (rules > 1 && !self.is_partial).then_some(Event::RulesAdopted { rules });
         let added = self.named().map(|record| Event::AssetAdded {
             asset: record.asset.id.clone(),
         });
@@ -176,12 +170,13 @@ impl Export {
         rules.chain(dated_rules).chain(directions).chain(audits)
     }
 
-    /// All versions of all contracts. An epoch's export has only the PPAs' first versions, because it has
+    /// All versions of all contracts. A partial export has only the PPAs' first versions, because it has
     /// only bookings, which later versions don't keep.
     fn exported_contracts(&self) -> impl Iterator<Item = &contract::Record> {
-        let (all, firsts) = match self.only {
-            None => (Some(self.contracts.iter()), None),
-            Some(_) => (None, Some(self.firsts.iter())),
+        let (all, firsts) = if self.is_partial {
+            (None, Some(self.firsts.iter()))
+        } else {
+            (Some(self.contracts.iter()), None)
         };
         let firsts = firsts
             .into_iter()
@@ -190,12 +185,9 @@ impl Export {
         all.into_iter().flatten().chain(firsts)
     }
 
-    /// All assets except the root, which comes first. An epoch's export announces none.
+    /// All assets except the root, which comes first. A partial export announces none.
     fn named(&self) -> impl Iterator<Item = &asset::Record> {
-        let count = match self.only {
-            None => self.assets.len(),
-            Some(_) => 1,
-        };
+        let count = if self.is_partial { 1 } else { self.assets.len() };
         self.assets.iter().take(count).skip(1)
     }
 
@@ -220,7 +212,7 @@ impl Export {
         let mut terms = None;
         let mut history = None;
         let mut cap_use = None;
-        if self.only.is_none() {
+        if !self.is_partial {
             cap_use = record.cap_use.as_ref().map(|cap_use| Event::CapUseRestored {
                 contract: record.contract.terms.id.clone(),
                 booked: cap_use.bookings(),
@@ -234,10 +226,13 @@ impl Export {
             });
         }
 
-        let booked = record.booked.iter();
-        let booked: Vec<(Epoch, i128)> = booked
-            .filter(|(epoch, _)| self.only.is_none_or(|only| only == *epoch))
-            .collect();
+        // A whole year may be in memory, so a partial export looks up its epochs.
+        let booked: Vec<(Epoch, i128)> = if self.is_partial {
+            let booked_in = |(epoch, _): &(Epoch, _)| Some((*epoch, record.booked.get(*epoch)?));
+            self.books.iter().filter_map(booked_in).collect()
+        } else {
+            record.booked.iter().collect()
+        };
         let restored = (!booked.is_empty()).then(|| Event::ContractRestored {
             contract: record.contract.terms.id.clone(),
             booked,

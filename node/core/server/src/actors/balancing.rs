@@ -21,14 +21,14 @@ pub(crate) enum Work {
         entry: Arc<Entry>,
         applied: Arc<Applied>,
     },
-    /// A chunk of the events that rebuild the shadow ledger, or one epoch of it, as of this entry.
+    /// A chunk of the events that rebuild the shadow ledger, or some epochs of it, as of this entry.
     Restored { index: u64, events: Vec<Event> },
     /// The secret as of the entry from which the shadow ledger is rebuilt.
     Secret(Secret),
     /// An epoch of a snapshot, to be rebuilt when an entry touches it.
     Defer { epoch: Epoch, export: Box<Export> },
-    /// An epoch was archived.
-    Forget { epoch: Epoch },
+    /// Epochs were archived.
+    Forget { epochs: Vec<Epoch> },
 }
 
 /// The actor that recomputes the ledger's bookings and seals.
@@ -113,7 +113,11 @@ impl Handler<Work> for Balancing {
             }
             Work::Secret(secret) => self.shadow.restore_secret(secret),
             Work::Defer { epoch, export } => self.shadow.defer(epoch, *export),
-            Work::Forget { epoch } => self.shadow.forget(epoch),
+            Work::Forget { epochs } => {
+                for epoch in epochs {
+                    self.shadow.forget(epoch);
+                }
+            }
         }
         Box::pin(fut::ready(Ok(())))
     }

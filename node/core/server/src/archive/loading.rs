@@ -90,19 +90,23 @@ impl Archive {
                 loaded.push(archived.epoch());
             }
         }
+        if loaded.is_empty() {
+            return;
+        }
+
+        self.thaws.fetch_add(loaded.len() as u64, Ordering::Relaxed);
+        self.loaded.store(true, Ordering::Release);
+        for epoch in &loaded {
+            tracing::debug!(%epoch, "loaded from the archive");
+        }
 
         // Export only now. An export shares the contracts, so each further load would copy them.
         let ledger = self.ledger.read();
-        for epoch in loaded {
-            self.thaws.fetch_add(1, Ordering::Relaxed);
-            self.loaded.store(true, Ordering::Release);
-            tracing::debug!(%epoch, "loaded from the archive");
-            self.feed(ApplyEvent::Loaded {
-                index: ledger.applied().unwrap_or(0),
-                epoch,
-                export: ledger.export_epoch(epoch),
-            });
-        }
+        self.feed(ApplyEvent::Loaded {
+            index: ledger.applied().unwrap_or(0),
+            export: ledger.export_epochs(&loaded),
+            epochs: loaded,
+        });
     }
 
     /// Reads an epoch from its files for a client; `None` if it is in memory.

@@ -291,21 +291,22 @@ impl Archive {
             return;
         };
 
-        let mut evicted = 0;
+        let mut evicted = Vec::new();
         for (archived, files) in epochs.iter().zip(files) {
             if ledger.evict(archived, files) {
-                evicted += 1;
-                self.feed(ApplyEvent::Evicted {
-                    index: ledger.applied().unwrap_or(0),
-                    epoch: archived.epoch(),
-                });
+                evicted.push(archived.epoch());
             }
         }
+        let count = evicted.len();
+        self.feed(ApplyEvent::Evicted {
+            index: ledger.applied().unwrap_or(0),
+            epochs: evicted,
+        });
 
         // Drop this reference before replying, so that the archiver does the slow freeing of the books.
         // Sending fails only if it has stopped.
         drop(epochs);
-        let _ = told.send(evicted);
+        let _ = told.send(count);
     }
 
     /// Whether there is memory to load archived epochs for late values. Loaded epochs stay until they are

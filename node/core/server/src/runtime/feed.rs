@@ -29,13 +29,13 @@ pub(crate) enum ApplyEvent {
     },
     /// The ledger was restored from a snapshot.
     Restored(RestorePoint),
-    /// An epoch was evicted to the archive, after the entry at `index`.
-    Evicted { index: u64, epoch: Epoch },
-    /// An epoch was loaded from the archive after the entry at `index`, and must be rebuilt in the shadow
+    /// Epochs were evicted to the archive, after the entry at `index`.
+    Evicted { index: u64, epochs: Vec<Epoch> },
+    /// Epochs were loaded from the archive after the entry at `index`, and must be rebuilt in the shadow
     /// ledger.
     Loaded {
         index: u64,
-        epoch: Epoch,
+        epochs: Vec<Epoch>,
         export: Export,
     },
     /// Makes an actor fail, for tests.

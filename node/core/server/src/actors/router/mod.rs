@@ -73,8 +73,12 @@ impl Router {
             let done = match event {
                 ApplyEvent::Applied { entry, applied, .. } => self.entry(entry, applied).await,
                 ApplyEvent::Restored(origin) => self.begin(origin).await,
-                ApplyEvent::Evicted { index, epoch } => self.evicted(index, epoch).await,
-                ApplyEvent::Loaded { index, epoch, export } => self.loaded(index, epoch, &export).await,
+                ApplyEvent::Evicted { index, epochs } => self.evicted(index, epochs).await,
+                ApplyEvent::Loaded {
+                    index,
+                    epochs,
+                    export,
+                } => self.loaded(index, epochs, &export).await,
                 #[cfg(test)]
                 ApplyEvent::Death => {
                     self.balancing.do_send(super::balancing::Die);
@@ -132,22 +136,22 @@ impl Router {
         self.known.is_some_and(|known| index < known)
     }
 
-    /// Drops an epoch from the shadow ledger.
-    async fn evicted(&mut self, index: u64, epoch: Epoch) -> Result<(), Gone> {
+    /// Drops epochs from the shadow ledger.
+    async fn evicted(&mut self, index: u64, epochs: Vec<Epoch>) -> Result<(), Gone> {
         if self.is_known(index) {
             Ok(())
         } else {
-            self.give(Work::Forget { epoch }).await
+            self.give(Work::Forget { epochs }).await
         }
     }
 
-    /// Reloads an epoch into the shadow ledger. It is dropped first, because a restart may already have
-    /// loaded it.
-    async fn loaded(&mut self, index: u64, epoch: Epoch, export: &Export) -> Result<(), Gone> {
+    /// Reloads epochs into the shadow ledger. They are dropped first, because a restart may already have
+    /// loaded them.
+    async fn loaded(&mut self, index: u64, epochs: Vec<Epoch>, export: &Export) -> Result<(), Gone> {
         if self.is_known(index) {
             return Ok(());
         }
-        self.evicted(index, epoch).await?;
+        self.evicted(index, epochs).await?;
         self.restore(index, export).await
     }
 

@@ -270,7 +270,7 @@ impl Both {
     /// Archives an epoch and loads it again.
     fn load(&mut self, epoch: Epoch) -> Result<(), String> {
         self.shadow.forget(epoch);
-        let export = self.ledger.export_epoch(epoch);
+        let export = self.ledger.export_epochs(&[epoch]);
         export.events().try_for_each(|event| self.shadow.take(event))
     }
 }
