@@ -308,6 +308,8 @@ impl Observer {
         }
 
         if full_check {
+            self.excuse_waiting_nodes(world, cluster_view);
+
             // The cluster's check comes first, because the others use the voters and the serving majority
             // that it determines.
             self.check_cluster(world, cluster_view, &statuses);
@@ -410,6 +412,12 @@ impl Observer {
             ("an epoch archived", now.epochs, before.epochs),
             ("an archived epoch read", now.loads, before.loads),
             ("an archived epoch thawed", now.thaws, before.thaws),
+            ("an archived group written again", now.rewrites, before.rewrites),
+            (
+                "an epoch of a group archived again",
+                now.supplements,
+                before.supplements,
+            ),
             ("entries waited for the archive", now.waits, before.waits),
             ("a damaged archive file fetched again", now.mended, before.mended),
         ] {

@@ -66,7 +66,7 @@ impl FileSet {
             });
             set.epochs.push(StoredEpoch {
                 epoch,
-                part: part.cloned(),
+                part,
                 own: files
                     .and_then(|files| files.get(group.len()..))
                     .unwrap_or_default()
@@ -83,6 +83,26 @@ impl FileSet {
             .iter()
             .chain(self.epochs.iter().flat_map(|stored| &stored.own))
             .collect()
+    }
+
+    /// The archived epochs that differ from those of an `earlier` state of this group, each with all its files.
+    /// `None` unless both sets have the same group.
+    pub(crate) fn changes_since(&self, earlier: &FileSet) -> Option<Vec<(Epoch, Vec<Attachment>)>> {
+        if self.group.is_empty() || self.group != earlier.group || self.epochs.len() != earlier.epochs.len() {
+            return None;
+        }
+
+        let mut changes = Vec::new();
+        for (stored, before) in self.epochs.iter().zip(&earlier.epochs) {
+            if stored.epoch != before.epoch || stored.part != before.part {
+                return None;
+            }
+            if stored.is_archived && stored != before {
+                let files = self.group.iter().chain(&stored.own).map(attachment);
+                changes.push((stored.epoch, files.collect()));
+            }
+        }
+        Some(changes)
     }
 
     pub(crate) fn lacks_digests(&self) -> bool {
@@ -131,7 +151,7 @@ impl FileSet {
             let slices = stored
                 .part
                 .iter()
-                .flat_map(|part| self.group.iter().zip(&part.slices));
+                .flat_map(|part| self.group.iter().zip(&*part.slices));
             let slices = slices.map(|(file, slice)| table(&contents[&file.digest], slice));
             slices.map(Content::Own).collect()
         });
@@ -177,7 +197,9 @@ impl FileSet {
                         decode(&tables)?.digest() == resident.digest(),
                         "the part of an epoch in memory",
                     )?;
-                    ledger.check_leaves(&read).map_err(io::Error::other)?;
+                    ledger
+                        .check_leaves(std::slice::from_ref(&read))
+                        .map_err(io::Error::other)?;
                 }
             }
             if stored.own.is_empty() {
@@ -212,7 +234,7 @@ impl FileSet {
                 .as_ref()
                 .filter(|part| part.extent == expected_part.extent);
             let part = part.ok_or_else(|| io::Error::other("the extent of an epoch is wrong"))?;
-            for (place, (file, slice)) in self.group.iter().zip(&part.slices).enumerate() {
+            for (place, (file, slice)) in self.group.iter().zip(&*part.slices).enumerate() {
                 if is_compact {
                     let whole = group::compact_slice(&attachment(file), self.epochs.len());
                     ensure(*slice == whole, "the slice of an epoch")?;
