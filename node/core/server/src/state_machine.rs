@@ -25,6 +25,7 @@ use crate::audit::kept_log::KeptLog;
 use crate::audit::record::Record;
 use crate::backend::Receipt;
 use crate::backend::waiters::{Completion, Waiters};
+use crate::base::seal_events::{SealEvent, SealObserver};
 use crate::checkpoint::certifier::Certifier;
 use crate::checkpoint::snapshot::{self, Snapshot};
 use crate::checkpoint::verifier::Verifier;
@@ -69,6 +70,7 @@ pub(crate) struct Machine {
     pub(crate) status_cell: StatusCell,
     /// The node's event stream.
     pub(crate) events: Events,
+    pub(crate) seal_observer: SealObserver,
     pub(crate) waiters: Arc<Waiters>,
     pub(crate) rates: Arc<RateLimiter>,
     pub(crate) actors: mpsc::UnboundedSender<ApplyEvent>,
@@ -151,6 +153,7 @@ impl Machine {
 
         let envelopes = envelopes_of(&entry);
         log_progress(envelopes.len(), &applied);
+        self.report_blocks(&applied);
         no_effect::log(&applied);
         self.answer_requests(ledger, index, envelopes, &applied);
 
@@ -197,6 +200,19 @@ impl Machine {
                 Some(applied)
             }
             _ => None,
+        }
+    }
+
+    /// Reports the block that an entry makes, and those that it certifies.
+    fn report_blocks(&self, applied: &Applied) {
+        if applied.block.is_some() {
+            self.seal_observer
+                .report(SealEvent::Sealed { block: applied.index });
+        }
+        for &block in &applied.certified {
+            let by_entry = applied.index;
+            self.seal_observer
+                .report(SealEvent::Certified { block, by_entry });
         }
     }
 
@@ -651,6 +667,7 @@ mod tests {
             view,
             status_cell: StatusCell::new(),
             events: Events::default(),
+            seal_observer: SealObserver::default(),
             waiters: Waiters::new(9),
             rates: Arc::default(),
             actors,

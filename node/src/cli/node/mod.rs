@@ -235,6 +235,7 @@ impl Node {
                 home,
                 encryption,
                 local_users: Some(Arc::new(Owners::of(data))),
+                ..NodeOptions::default()
             },
             member,
             cluster_file,

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
 use super::attestation::{Attestation, Verdict};
+use crate::base::seal_events::{SealEvent, SealObserver};
 use crate::runtime::alarm::Alarms;
 use crate::runtime::feed::ActorResults;
 
@@ -49,6 +50,7 @@ pub(crate) struct Attestor {
     verified: mpsc::UnboundedSender<Header>,
     alarms: Alarms,
     results: Arc<Mutex<ActorResults>>,
+    seal_observer: SealObserver,
 }
 
 impl Attestor {
@@ -57,12 +59,14 @@ impl Attestor {
         verified: mpsc::UnboundedSender<Header>,
         alarms: Alarms,
         results: Arc<Mutex<ActorResults>>,
+        seal_observer: SealObserver,
     ) -> Self {
         Attestor {
             core: Attestation::new(cluster),
             verified,
             alarms,
             results,
+            seal_observer,
         }
     }
 
@@ -87,6 +91,9 @@ impl Handler<Recomputed> for Attestor {
     type Result = ();
 
     fn handle(&mut self, block: Recomputed, _ctx: &mut Self::Context) {
+        let index = block.header.index;
+        self.seal_observer.report(SealEvent::Recomputed { block: index });
+
         let verdict = self.core.verify(block.header, &block.leaves, block.key.as_ref());
         if matches!(verdict, Some(Verdict::Verified(_))) {
             let mut results = self.results.lock();

@@ -38,6 +38,7 @@ use parking_lot::RwLock;
 use tokio::sync::{mpsc, watch};
 
 use crate::base::config::Sealing;
+use crate::base::seal_events::SealObserver;
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::Gateway;
 use crate::keys::last_signed::{LastSigned, SignedRange};
@@ -53,6 +54,7 @@ pub(crate) struct Setup {
     pub(crate) record: LastSigned,
     pub(crate) gateway: Gateway,
     pub(crate) alarms: Alarms,
+    pub(crate) seal_observer: SealObserver,
     pub(crate) verified: mpsc::UnboundedReceiver<Header>,
     pub(crate) signed: watch::Sender<Option<SignedRange>>,
     pub(crate) sealing: Sealing,
@@ -70,6 +72,7 @@ pub(crate) fn start_recomputing(
     feed: mpsc::UnboundedReceiver<ApplyEvent>,
     backlog: Arc<Backlog>,
     actors: usize,
+    seal_observer: SealObserver,
 ) -> mpsc::UnboundedReceiver<Header> {
     let (headers, verified) = mpsc::unbounded_channel();
     let attestor = supervisor.spawn_actor(
@@ -79,6 +82,7 @@ pub(crate) fn start_recomputing(
             headers,
             supervisor.alarms().clone(),
             Arc::clone(&backlog.results),
+            seal_observer,
         ),
     );
     let team = hasher::Team::new(actors);
@@ -100,6 +104,7 @@ pub(crate) fn start(setup: Setup) {
         verified: setup.verified,
         gateway: setup.gateway.clone(),
         alarms: setup.alarms,
+        seal_observer: setup.seal_observer,
         signed: setup.signed,
         falsify: setup.falsify,
     };

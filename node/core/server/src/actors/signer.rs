@@ -19,6 +19,7 @@ use ledger::log::block::{Attestation, Header};
 use ledger::{Ledger, NodeId, PublicKey, Signature};
 use tokio::sync::{mpsc, watch};
 
+use crate::base::seal_events::{SealEvent, SealObserver};
 use crate::fault_injection::byzantine::{self, ByzantineConfig};
 use crate::gateway::{Backend as _, Gateway};
 use crate::keys::last_signed::{LastSigned, Signed, SignedRange};
@@ -37,6 +38,7 @@ pub(crate) struct Signer {
     pub(crate) verified: mpsc::UnboundedReceiver<Header>,
     pub(crate) gateway: Gateway,
     pub(crate) alarms: Alarms,
+    pub(crate) seal_observer: SealObserver,
     pub(crate) signed: watch::Sender<Option<SignedRange>>,
     /// For demonstrations: makes the signer misbehave.
     pub(crate) falsify: Option<ByzantineConfig>,
@@ -185,6 +187,7 @@ impl Signer {
                 signatures.push(self.sign(&header));
             }
             tracing::debug!(index, "signed");
+            self.seal_observer.report(SealEvent::Signed { block: index });
         }
         signatures
     }

@@ -5,6 +5,7 @@ pub mod config;
 pub(crate) mod epoch_set;
 pub mod help;
 pub mod output;
+pub mod seal_events;
 pub mod seams;
 
 pub(crate) use gridseal_client::https;

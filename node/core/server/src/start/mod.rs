@@ -32,6 +32,7 @@ pub use self::error::StartError;
 use self::setup::Setup;
 use self::state::SharedState;
 use crate::base::config::Cluster;
+use crate::base::seal_events::SealObserver;
 use crate::base::seams::{LocalUsers, Seams};
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::Gateway;
@@ -82,6 +83,8 @@ pub struct NodeOptions {
     pub encryption: Encryption,
     /// Without it, a development cluster takes every caller on loopback for its owner.
     pub local_users: Option<Arc<dyn LocalUsers>>,
+    /// Is told how far the node has got with each block.
+    pub seal_observer: SealObserver,
 }
 
 /// A running node.
@@ -108,10 +111,11 @@ pub fn start(
         home,
         encryption,
         local_users,
+        seal_observer,
     } = options;
 
     Box::pin(async move {
-        let setup = Setup::check(home, encryption, config, seams).await?;
+        let setup = Setup::check(home, encryption, config, seams, seal_observer).await?;
 
         let (feed_sender, feed) = mpsc::unbounded_channel();
         let state = SharedState::new(&setup, &feed_sender).await?;

@@ -58,6 +58,7 @@ pub(super) async fn start(
         feed,
         Arc::clone(&state.backlog),
         setup.config.cluster.actors.balancing,
+        setup.seal_observer.clone(),
     );
 
     // The archiver already runs during the replay, which would otherwise keep all epochs in memory.

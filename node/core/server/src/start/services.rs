@@ -70,6 +70,7 @@ pub(super) async fn start(
         record,
         gateway: gateway.clone(),
         alarms: state.alarms.clone(),
+        seal_observer: setup.seal_observer.clone(),
         verified: replication.verified,
         signed: signed_sender,
         sealing: config.cluster.seal,

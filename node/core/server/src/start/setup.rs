@@ -6,6 +6,7 @@ use raft::{MonitoredDisk, PeerTls};
 
 use super::disk_check::check_disk;
 use super::{Encryption, Home, NodeConfig, StartError};
+use crate::base::seal_events::SealObserver;
 use crate::base::seams::Seams;
 use crate::cluster::founding::RunRecord;
 use crate::cluster::{recovery, restored};
@@ -17,6 +18,7 @@ pub(super) struct Setup {
     pub(super) encryption: Encryption,
     /// The environment, whose disk is `monitored_disk`.
     pub(super) seams: Seams,
+    pub(super) seal_observer: SealObserver,
     pub(super) monitored_disk: Arc<MonitoredDisk>,
     pub(super) bind_peer: String,
     pub(super) bind_api: String,
@@ -35,6 +37,7 @@ impl Setup {
         encryption: Encryption,
         config: NodeConfig,
         seams: Seams,
+        seal_observer: SealObserver,
     ) -> Result<Setup, StartError> {
         let Some(member) = config.cluster.node(config.id) else {
             return Err(StartError::UnknownNode {
@@ -72,6 +75,7 @@ impl Setup {
             home,
             encryption,
             seams,
+            seal_observer,
             monitored_disk,
             bind_peer,
             bind_api,

@@ -151,6 +151,7 @@ impl SharedState {
             ledger: Arc::clone(&self.ledger),
             status_cell: self.status_cell.clone(),
             events: self.events.clone(),
+            seal_observer: setup.seal_observer.clone(),
             archive: Arc::clone(&self.archive),
             decoded: VecDeque::new(),
             checked_epochs,

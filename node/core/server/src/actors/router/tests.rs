@@ -8,6 +8,7 @@ use parking_lot::RwLock;
 use tokio::sync::mpsc;
 
 use crate::actors::start_recomputing;
+use crate::base::seal_events::SealObserver;
 use crate::gateway::sign_envelope;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::feed::{ApplyEvent, Backlog};
@@ -42,7 +43,15 @@ async fn verification_resumes_after_the_balancing_actor_crashes() {
         let (feed, event) = mpsc::unbounded_channel();
         let shared = (Arc::clone(&ledger), Arc::clone(&backlog));
         let supervisor = Supervisor::new(alarms.clone(), StatusCell::new(), Arc::default());
-        let mut verified = start_recomputing(&supervisor, cluster, shared.0, event, shared.1, 0);
+        let mut verified = start_recomputing(
+            &supervisor,
+            cluster,
+            shared.0,
+            event,
+            shared.1,
+            0,
+            SealObserver::default(),
+        );
         let apply = async |index: u64, body: Body| {
             let entry = Entry {
                 at: Timestamp::ZERO,
@@ -107,7 +116,15 @@ async fn seal_large_epochs(rules: u32, actors: usize) {
     let (feed, events) = mpsc::unbounded_channel();
     let supervisor = Supervisor::new(alarms.clone(), StatusCell::new(), Arc::default());
     let shared = (Arc::clone(&ledger), Arc::clone(&backlog));
-    let mut verified = start_recomputing(&supervisor, cluster, shared.0, events, shared.1, actors);
+    let mut verified = start_recomputing(
+        &supervisor,
+        cluster,
+        shared.0,
+        events,
+        shared.1,
+        actors,
+        SealObserver::default(),
+    );
     let send = async |event: ApplyEvent| {
         backlog.add(event.bytes());
         assert!(feed.send(event).is_ok(), "the actors are there");
