@@ -422,13 +422,6 @@ impl Monitor {
         *self.seen.entry(what).or_default() += times;
     }
 
-    /// The states reached so far, without those that only [`Monitor::conclude`] finds.
-    pub fn reached(&self) -> BTreeMap<&'static str, u64> {
-        let mut reached = coverage::of(&self.seen);
-        reached.extend(coverage::of(self.raft.seen()));
-        reached
-    }
-
     /// Records what a checker that runs outside the monitor has examined; see [`Evidence::add`].
     pub fn checked(&mut self, checker: Checker, count: u64, what: &'static str) {
         self.evidence.add(checker, count, what);

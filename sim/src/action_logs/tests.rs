@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{Delivery, EntryKind, Message, Recording, RemovalCause, StoredVote};
 use crate::env::disk::SimDisk;
 use crate::faults::moments::Moments;
-use crate::faults::{Fault, timeline};
+use crate::faults::{Fault, Partition, timeline};
 use crate::harness::run::{ActionLogs, OutputArgs};
 use crate::harness::scenario;
 use crate::outcome::Report;
@@ -110,7 +110,7 @@ impl Run {
             }
 
             for cut in cuts.iter().filter(|cut| cut.lasts.contains(&message.sent_ms)) {
-                let Fault::Partition(side) = &cut.fault else {
+                let Fault::Partition(Partition::Split { side }) = &cut.fault else {
                     continue;
                 };
                 if side.contains(&message.from) != side.contains(&message.to) {

@@ -173,7 +173,7 @@ fn entry_bytes(entry: &Entry) -> usize {
 fn is_notable(event: &EventKind) -> bool {
     matches!(
         event,
-        EventKind::Fault(_)
+        EventKind::Step(_)
             | EventKind::Quiet
             | EventKind::Up
             | EventKind::Stopped(_)

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::faults::{Fault, Mechanism};
+use crate::faults::{Mechanism, Step};
 
 /// A class of faults, as named in `--faults`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,8 +39,8 @@ impl FaultClass {
     ];
 
     /// The class whose mechanism injects this fault in a scenario, if it needs a tool or a right.
-    pub(super) fn needed_by(fault: &Fault) -> Option<FaultClass> {
-        match fault.effect().mechanism() {
+    pub(super) fn needed_by(step: &Step) -> Option<FaultClass> {
+        match step.effect().mechanism() {
             Mechanism::PacketFilter => Some(FaultClass::Netns),
             Mechanism::PowerCut => Some(FaultClass::Powercut),
             Mechanism::Sync => Some(FaultClass::Fsync),

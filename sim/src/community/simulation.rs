@@ -21,18 +21,18 @@ use super::final_seals::awaited_seals;
 use super::market::clearings::{Clearing, asset_id, block_time_ms};
 use super::sites::RunningSites;
 use crate::clients::program::{self, Programs, SiteApi};
-use crate::env::host::Machine;
-use crate::env::world::{Setup, World};
+use crate::env::host::{Machine, Program};
 use crate::faults::moments::Moments;
 use crate::faults::timeline::{self, EventKind};
-use crate::faults::{Fault, Plan};
+use crate::faults::{Fault, Step};
 use crate::harness::cluster::{self, ClusterSetup};
 use crate::harness::observer::Observer;
 use crate::harness::run::OutputArgs;
+use crate::harness::simulation::{Driver, ProgramTurn, Simulation, start_world};
 use crate::outcome::Report;
 use crate::outcome::awaited_seal::AwaitedSeal;
 use crate::outcome::trade::NEVER_BILLED;
-use crate::support::trace::{self, Origin};
+use crate::support::trace::Origin;
 
 /// Everything must be certified within this much virtual time after the last grace period.
 const CERTIFY_TIMEOUT_MS: u64 = 60_000;
@@ -52,9 +52,11 @@ pub(super) fn simulate(
         let moments = Moments::of_community(scenario.clock.clone());
         timeline::add(0, Origin::World, EventKind::Day(moments));
 
-        let mut simulation = Simulation::start(scenario, shared)?;
-        let mut ending = simulation.run_to_end()?;
-        let run = simulation.finish(&mut ending)?;
+        let (mut community, mut simulation) = Community::start(scenario, shared)?;
+        simulation.run(&mut community)?;
+
+        let mut ending = community.ending.take().unwrap_or_default();
+        let run = community.finish(simulation, &mut ending)?;
         if ending.is_certified() {
             epochs = ending.epochs;
         }
@@ -116,14 +118,9 @@ impl Ending {
     }
 }
 
-/// A running scenario. The fields are dropped in this order, so the programs are killed before the nodes
-/// stop.
-struct Simulation<'a> {
-    programs: Programs,
+/// What a community adds to its [`Simulation`].
+struct Community<'a> {
     sites: Option<Rc<RunningSites>>,
-    world: World,
-    observer: Observer,
-    view: cluster::Shared,
     scenario: &'a Scenario,
     shared: &'a Shared,
     /// The virtual time by which everything must be certified.
@@ -131,10 +128,37 @@ struct Simulation<'a> {
     programs_from_ms: u64,
     /// By log index: when a node first had that block or a later one.
     created_ms: BTreeMap<u64, u64>,
+    /// Present once a poll has ended the run.
+    ending: Option<Ending>,
 }
 
-impl<'a> Simulation<'a> {
-    fn start(scenario: &'a Scenario, shared: &'a Rc<Shared>) -> io::Result<Self> {
+impl Driver for Community<'_> {
+    fn is_over(&self, simulation: &Simulation) -> bool {
+        self.ending.is_some() || simulation.observer.watch.is_broken()
+    }
+
+    fn before_programs(&mut self, simulation: &Simulation) -> ProgramTurn {
+        let now_ms = simulation.world.now_ms();
+        if let Some(sites) = &self.sites {
+            sites.advance(now_ms);
+        }
+
+        if self.shared.is_set_up.get() && now_ms >= self.programs_from_ms {
+            ProgramTurn::Run
+        } else {
+            ProgramTurn::Skip
+        }
+    }
+
+    fn after_checks(&mut self, simulation: &mut Simulation) {
+        if simulation.world.now_ms().is_multiple_of(POLL_MS) {
+            self.ending = self.poll(simulation);
+        }
+    }
+}
+
+impl<'a> Community<'a> {
+    fn start(scenario: &'a Scenario, shared: &'a Rc<Shared>) -> io::Result<(Self, Simulation)> {
         let case = &scenario.case;
         let view = cluster::Shared::default();
         let origin_ms = scenario.clock.origin_ms().unwrap_or(0);
@@ -147,7 +171,8 @@ impl<'a> Simulation<'a> {
         }
         observer.origin_ms = origin_ms;
 
-        let world = create_world(scenario, shared, &setup, &view, plan)?;
+        let clients = client_program(scenario, shared, &setup);
+        let world = start_world(case, plan, &setup, &view, clients)?;
         for host in world.nodes() {
             // This also removes the clock skew that `rough` adds, which would be many minutes on the
             // community's clock.
@@ -168,80 +193,52 @@ impl<'a> Simulation<'a> {
             sites: sites.clone().map(|sites| sites as Rc<dyn SiteApi>),
         };
 
-        Ok(Simulation {
+        let simulation = Simulation {
             programs: Programs::new(case.programs.iter(), for_programs),
-            sites,
             world,
             observer,
+            history: Arc::clone(&shared.cluster.history),
+            services: Arc::clone(&shared.cluster.services),
             view,
+        };
+        let community = Community {
+            sites,
             scenario,
             shared,
             deadline_ms: due_ms + CERTIFY_TIMEOUT_MS,
             programs_from_ms: programs_from_ms(scenario),
             created_ms: BTreeMap::new(),
-        })
-    }
-
-    fn run_to_end(&mut self) -> io::Result<Ending> {
-        while !self.observer.watch.is_broken() {
-            self.world.step()?;
-            let now_ms = self.world.now_ms();
-
-            if let Some(sites) = &self.sites {
-                sites.advance(now_ms);
-            }
-            if self.shared.is_set_up.get() && now_ms >= self.programs_from_ms {
-                let failures = self.programs.step(&self.world, || true)?;
-                self.view.lock().violations.extend(failures);
-            }
-            self.observer.look(&self.world);
-
-            if now_ms.is_multiple_of(POLL_MS)
-                && let Some(ending) = self.poll(now_ms)
-            {
-                return Ok(ending);
-            }
-        }
-        Ok(Ending::default())
+            ending: None,
+        };
+        Ok((community, simulation))
     }
 
     /// Notes the cluster's changes and new blocks. Returns `None` if the run goes on.
-    fn poll(&mut self, now_ms: u64) -> Option<Ending> {
-        if !self.view.lock().violations.is_empty() {
+    fn poll(&mut self, simulation: &Simulation) -> Option<Ending> {
+        let now_ms = simulation.world.now_ms();
+        if !simulation.view.lock().violations.is_empty() {
             return Some(Ending::default());
         }
 
-        self.shared.cluster.update(&self.world);
-        if let Some(index) = self.newest_block() {
+        self.shared.cluster.update(&simulation.world);
+        if let Some(index) = newest_block(simulation) {
             self.created_ms.entry(index).or_insert(now_ms);
         }
 
-        if let Some(why) = self.world.clients_failed() {
+        if let Some(why) = simulation.world.clients_failed() {
             return Some(Ending::failed(Checker::Answers, why));
         }
         if now_ms > self.deadline_ms {
-            return Some(self.end_at_deadline());
+            return Some(self.end_at_deadline(simulation));
         }
-        if !self.programs.have_ended() {
+        if !simulation.programs.have_ended() {
             return None;
         }
-        self.end_if_settled(true)
+        self.end_if_settled(simulation, true)
     }
 
-    /// Returns the log index of the newest block that any node has.
-    fn newest_block(&self) -> Option<u64> {
-        let view = self.view.lock();
-        let gateways = self
-            .world
-            .nodes()
-            .iter()
-            .filter_map(|host| view.gateway(host.id()));
-        let heads = gateways.filter_map(|gateway| Some(gateway.ledger().read().head()?.header.index));
-        heads.max()
-    }
-
-    fn end_at_deadline(&self) -> Ending {
-        if self.observer.has_sound_quorum() {
+    fn end_at_deadline(&self, simulation: &Simulation) -> Ending {
+        if simulation.observer.has_sound_quorum() {
             let what = format!(
                 "not everything was sealed and certified {CERTIFY_TIMEOUT_MS} ms after the last grace period"
             );
@@ -251,21 +248,21 @@ impl<'a> Simulation<'a> {
         // So few sound nodes owe no certificate, but they must still have every acknowledged value.
         Ending {
             lacks_signers: true,
-            ..self.end_if_settled(false).unwrap_or_default()
+            ..self.end_if_settled(simulation, false).unwrap_or_default()
         }
     }
 
     /// Reads the epochs once the clients are done, and every healthy node is running, has sealed everything,
     /// and has the same newest block, with its certificate if it needs one.
-    fn end_if_settled(&self, needs_certificate: bool) -> Option<Ending> {
+    fn end_if_settled(&self, simulation: &Simulation, needs_certificate: bool) -> Option<Ending> {
         if !self.shared.is_done.get() {
             return None;
         }
 
-        let view = self.view.lock();
+        let view = simulation.view.lock();
         let healthy = self.shared.cluster.healthy();
         let mut positions = Vec::new();
-        for host in self
+        for host in simulation
             .world
             .nodes()
             .iter()
@@ -299,58 +296,43 @@ impl<'a> Simulation<'a> {
         })
     }
 
-    /// Ends the programs, and collects what the checkers have found.
-    fn finish(mut self, ending: &mut Ending) -> io::Result<Report> {
-        let scenario = self.scenario;
+    /// Concludes the simulation, and completes the report.
+    fn finish(&self, mut simulation: Simulation, ending: &mut Ending) -> io::Result<Report> {
         let cluster = &self.shared.cluster;
-        let mut report = self.wind_down(ending)?;
+        let mut report = self.wind_down(&mut simulation, ending)?;
         if ending.is_certified() || ending.lacks_signers {
-            report.awaited_seals = self.awaited_seals();
-        }
-        let at_ms = self.world.now_ms();
-        let history = cluster.history.lock();
-
-        let violations;
-        let mut evidence;
-        if scenario.market.is_some() || scenario.case.has_programs() {
-            // Orders and the programs' writes are checked against a replay of the log.
-            trace::enter(at_ms, Origin::World);
-            self.observer.watch.set_services(cluster.services.lock().clone());
-            let (conclusion, examined) = self.observer.conclude(at_ms, &history, ending.is_certified());
-            violations = conclusion.violations;
-            report.reached = conclusion.reached;
-            evidence = examined;
-        } else {
-            violations = [self.observer.watch.violations(), &checkers::check(&history)].concat();
-            report.reached = self.observer.watch.reached();
-            evidence = self.observer.evidence();
+            report.awaited_seals = self.awaited_seals(&simulation);
         }
 
-        for node in &cluster.roster.lock().left {
-            evidence.leave_out(
-                *node,
-                "it is not a member at the end",
-                &[Checker::Agreement, Checker::Liveness],
-            );
+        let at_ms = simulation.world.now_ms();
+        match simulation.conclude(ending.is_certified()) {
+            Some((conclusion, mut evidence)) => {
+                for node in &cluster.roster.lock().left {
+                    evidence.leave_out(
+                        *node,
+                        "it is not a member at the end",
+                        &[Checker::Agreement, Checker::Liveness],
+                    );
+                }
+                report.add_evidence(evidence);
+                report.violations.extend(conclusion.violations);
+                report.reached = conclusion.reached;
+            }
+            None => report.end_early(&[Checker::Agreement]),
         }
-        report.add_evidence(evidence);
+
         ending.add_evidence(&mut report);
-
-        report.violations = std::mem::take(&mut self.view.lock().violations);
-        report.violations.extend(violations);
         if let Some((checker, what)) = ending.failure.take() {
             report.violations.push(Violation { at_ms, checker, what });
         }
-
-        report.count("rules", self.view.lock().rules());
-        for (what, n) in &history.counts {
+        for (what, n) in &cluster.history.lock().counts {
             report.count(what, *n);
         }
         Ok(report)
     }
 
-    fn awaited_seals(&self) -> Vec<AwaitedSeal> {
-        let view = self.view.lock();
+    fn awaited_seals(&self, simulation: &Simulation) -> Vec<AwaitedSeal> {
+        let view = simulation.view.lock();
         let healthy = self.shared.cluster.healthy();
         let Some(gateway) = healthy.iter().find_map(|node| view.gateway(*node)) else {
             return Vec::new();
@@ -361,7 +343,7 @@ impl<'a> Simulation<'a> {
     }
 
     /// Takes the last steps, and returns a report that has no verdicts yet.
-    fn wind_down(&mut self, ending: &mut Ending) -> io::Result<Report> {
+    fn wind_down(&self, simulation: &mut Simulation, ending: &mut Ending) -> io::Result<Report> {
         if ending.is_certified()
             && let (Some(sites), Some(epochs)) = (&self.sites, &mut ending.epochs)
         {
@@ -370,13 +352,10 @@ impl<'a> Simulation<'a> {
 
         // Run a little longer, so that the nodes record their last certificates in the timeline.
         for _ in 0..=cluster::IDLE_SAMPLE_INTERVAL_MS {
-            self.world.step()?;
+            simulation.world.step()?;
         }
-        self.world.miss_armed();
 
-        let mut run = Report::new(self.scenario.case.seed, &self.world);
-        run.add_programs(self.programs.finish(self.world.now_ms()));
-        run.deliveries = std::mem::take(&mut self.observer.deliveries);
+        let mut run = simulation.begin_report(self.scenario.case.seed);
         for ppa in &mut run.deliveries.ppas {
             for id in [&mut ppa.id, &mut ppa.seller, &mut ppa.buyer] {
                 *id = self.scenario.replay.name_of(id);
@@ -423,41 +402,31 @@ fn configure(scenario: &Scenario, origin_ms: u64, view: cluster::Shared) -> io::
     Ok(setup)
 }
 
-/// Starts the nodes and the community's clients.
-fn create_world(
-    scenario: &Scenario,
-    shared: &Rc<Shared>,
-    setup: &ClusterSetup,
-    view: &cluster::Shared,
-    plan: Plan,
-) -> io::Result<World> {
+/// The program of the machine with the community's clients.
+fn client_program(scenario: &Scenario, shared: &Rc<Shared>, setup: &ClusterSetup) -> Program {
     let client_state = (Rc::new(scenario.clone()), Rc::clone(shared));
-    let leader_view = Arc::clone(view);
-    let change_view = Arc::clone(view);
-    let key_setup = setup.clone();
     let cluster_id = setup.id();
 
-    World::new(Setup {
-        seed: scenario.case.seed,
-        nodes: scenario.case.nodes,
-        node: setup.program(),
-        clients: Some(Rc::new(move |machine: Machine| {
-            let (scenario, shared) = client_state.clone();
-            Box::pin(async move { clients::run(&scenario, &shared, cluster_id, machine).await })
-        })),
-        leader: Rc::new(move || leader_view.lock().leader()),
-        leader_of_change: Rc::new(move || change_view.lock().leader_of_change()),
-        new_key: Rc::new(move |node| key_setup.renew_key(node)),
-        rough: scenario.case.rough,
-        plan,
+    Rc::new(move |machine: Machine| {
+        let (scenario, shared) = client_state.clone();
+        Box::pin(async move { clients::run(&scenario, &shared, cluster_id, machine).await })
     })
+}
+
+/// Returns the log index of the newest block that any node has.
+fn newest_block(simulation: &Simulation) -> Option<u64> {
+    let view = simulation.view.lock();
+    let hosts = simulation.world.nodes().iter();
+    let gateways = hosts.filter_map(|host| view.gateway(host.id()));
+    let heads = gateways.filter_map(|gateway| Some(gateway.ledger().read().head()?.header.index));
+    heads.max()
 }
 
 /// Returns the end of the last grace period, which every jump of a clock may postpone.
 fn last_seal_due_ms(scenario: &Scenario) -> u64 {
     let clock = &scenario.clock;
-    let jumps_ms = scenario.case.steps.iter().map(|(_, fault)| match fault.effect() {
-        Fault::Clock(_, ms) => ms.unsigned_abs(),
+    let jumps_ms = scenario.case.steps.iter().map(|(_, step)| match step.effect() {
+        Step::Inject(Fault::Clock { by_ms, .. }) => by_ms.unsigned_abs(),
         _ => 0,
     });
     clock.start_ms(clock.epochs().end + scenario.grace_epochs) + jumps_ms.sum::<u64>()

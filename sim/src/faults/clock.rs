@@ -6,7 +6,7 @@ use std::ops::Range;
 use jiff::civil::Date;
 
 use super::duration::{DurationText, duration, read_duration};
-use super::syntax::Step;
+use super::syntax::WrittenStep;
 
 /// A quarter-hour on the clock.
 const QUARTER_MS: u64 = 900_000;
@@ -159,7 +159,7 @@ impl Clock {
     }
 
     /// Converts a step's `at` and `for` to virtual time. Also returns the last virtual time that it names.
-    pub(crate) fn to_virtual_step(&self, step: &Step) -> Result<(Step, u64), String> {
+    pub(crate) fn to_virtual_step(&self, step: &WrittenStep) -> Result<(WrittenStep, u64), String> {
         let (from, until) = read_times(&step.at.0).map_err(|e| format!("`at`: {e}"))?;
         let time = |minute| self.at(minute).map_err(|e| format!("`at`: {e}"));
 
@@ -180,7 +180,7 @@ impl Clock {
             ));
         }
 
-        let step = Step {
+        let step = WrittenStep {
             at: DurationText(duration(at_ms)),
             lasts: lasts_ms.map(|ms| DurationText(duration(ms))),
             ..step.clone()

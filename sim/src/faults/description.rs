@@ -1,52 +1,47 @@
 //! Describes each fault in one table without a wildcard or a default, so that a new fault doesn't compile
-//! until it has its row. The methods after the table answer the questions that other modules ask.
+//! until it has its row. The methods after the tables answer the questions that other modules ask.
 
-use std::collections::BTreeSet;
-
-use super::{BLINK_MS, Fault, LEADER, LineProperty, LinkKind, STRAND_HEALS_MS};
+use super::target::Named;
+use super::{BLINK_MS, Ending, Fault, LineProperty, LinkKind, NodeRef, Order, STRAND_HEALS_MS, Step, Target};
 
 /// One row of the table.
-struct Description<'a> {
-    kind: Kind,
-    end: End,
+struct Description<N> {
+    harm: Harm,
+    end: End<N>,
     hinders: Hinders,
     mechanism: Mechanism,
-    target: Target<'a>,
+    named: Named<N>,
 }
 
-/// What a step is, which decides what the checkers still require of its node.
+/// What a step does to stored data, which decides what the checkers still require of its node.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum Harm {
     /// Every node must recover from it.
-    Disturbance,
+    Passing,
     /// It destroys synced data of the first node that it names, which need not recover.
     Damage,
     /// It destroys synced data that the node must fetch again, if another node still has it.
     RepairableDamage,
-    /// It only ends earlier faults.
-    Ending,
-    /// An admin operation, which a client sends to the cluster as a request.
-    Order,
 }
 
 /// How a fault ends, if it does before the end of the fault phase.
-pub(super) enum End {
+pub(super) enum End<N> {
     /// Nothing ends it, so a scenario can't give it a `for`.
     Untracked,
     /// It has no duration.
     AtOnce,
-    /// It is a partition, which its [`Fault::Ends`] or a [`Fault::Heal`] ends.
+    /// It is a partition, which its [`Ending::HealOne`] or an [`Ending::Heal`] ends.
     Healed,
     /// This step undoes it.
-    Step(Fault),
+    Step(Step<N>),
     /// It sets one of several values, and this step restores the default. A later setting replaces it.
-    Setting(Fault),
+    Setting(Step<N>),
     /// It has a built-in duration of `ms`, and its last effect lasts `extra_ms` longer.
     After { ms: u64, extra_ms: u64 },
-    /// Like [`End::After`], unless a [`Fault::Heal`] comes first.
+    /// Like [`End::After`], unless an [`Ending::Heal`] comes first.
     HealedOrAfter { ms: u64, extra_ms: u64 },
     /// It stops this node, and is over when the node has started again.
-    NextStart(u64),
+    NextStart(N),
 }
 
 /// The nodes whose deadline for catching up begins only when the fault ends. Pauses and isolation postpone
@@ -84,482 +79,458 @@ pub(crate) enum Mechanism {
     Admin,
 }
 
-/// The nodes that a fault names.
-enum Target<'a> {
-    /// It names no node.
-    Cluster,
-    /// It names no node, and has no effect unless there is a leader when it is due.
-    Leader,
-    Node(&'a mut u64),
-    Pair(&'a mut u64, &'a mut u64),
-    /// The link from the first node to the second.
-    Direction(&'a mut u64, &'a mut u64),
-    /// The nodes on one side of a partition.
-    Side(&'a mut BTreeSet<u64>),
-    /// The nodes of the partition that it ends.
-    SameAs(&'a Fault),
-    /// The nodes of this fault, in which [`LEADER`] stands for a node that isn't known yet.
-    LeaderIn(&'a Fault),
+impl<N> Description<N> {
+    /// The row of a step that is no fault, and so harms and hinders nobody.
+    fn harmless(end: End<N>, mechanism: Mechanism, named: Named<N>) -> Self {
+        Description {
+            harm: Harm::Passing,
+            end,
+            hinders: Hinders::Nobody,
+            mechanism,
+            named,
+        }
+    }
 }
 
-impl Fault {
-    /// The table. It borrows the node ids mutably, so that [`Fault::with_leader`] needs no second list of
-    /// them. The methods that only read therefore describe a clone.
+impl<N: NodeRef> Fault<N> {
+    /// The table.
     #[deny(clippy::wildcard_enum_match_arm)]
-    fn describe(&mut self) -> Description<'_> {
-        match self {
-            // Partitions.
-            Fault::Partition(side) => Description {
-                kind: Kind::Disturbance,
+    fn describe(&self) -> Description<N> {
+        match *self {
+            // Partitions, and the faults that end as they do.
+            Fault::Partition(ref partition) => Description {
+                harm: Harm::Passing,
                 end: End::Healed,
-                hinders: Hinders::NamedNodes,
+                hinders: if partition.affects_all_nodes() {
+                    Hinders::AllNodes
+                } else {
+                    Hinders::NamedNodes
+                },
                 mechanism: Mechanism::Network,
-                target: Target::Side(side),
+                named: partition.named(),
             },
-            Fault::TunnelMtu(side, _) => Description {
-                kind: Kind::Disturbance,
+            Fault::TunnelMtu { ref side, .. } => Description {
+                harm: Harm::Passing,
                 end: End::Healed,
                 hinders: Hinders::AllNodes,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Side(side),
+                named: Named::Side(side.clone()),
             },
-            Fault::OneWay(from, to) => Description {
-                kind: Kind::Disturbance,
-                end: End::Healed,
-                hinders: Hinders::NamedNodes,
-                mechanism: Mechanism::Network,
-                target: Target::Direction(from, to),
-            },
-            Fault::Refuse(from, to) => Description {
-                kind: Kind::Disturbance,
+            Fault::Refuse { from, to } => Description {
+                harm: Harm::Passing,
                 end: End::Healed,
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Network,
-                target: Target::Direction(from, to),
-            },
-            Fault::Cut(a, b) => Description {
-                kind: Kind::Disturbance,
-                end: End::Healed,
-                hinders: Hinders::NamedNodes,
-                mechanism: Mechanism::Network,
-                target: Target::Pair(a, b),
+                named: Named::Direction(from, to),
             },
             Fault::IsolateLeader => Description {
-                kind: Kind::Disturbance,
+                harm: Harm::Passing,
                 end: End::Healed,
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Network,
-                target: Target::Leader,
+                named: Named::Leader,
             },
-            Fault::Ring | Fault::Shatter => Description {
-                kind: Kind::Disturbance,
-                end: End::Healed,
-                hinders: Hinders::AllNodes,
-                mechanism: Mechanism::Network,
-                target: Target::Cluster,
-            },
-            Fault::Bridge(node) => Description {
-                kind: Kind::Disturbance,
-                end: End::Healed,
-                hinders: Hinders::AllNodes,
-                mechanism: Mechanism::Network,
-                target: Target::Node(node),
-            },
-            Fault::Undiallable(node) | Fault::NoCallBacks(node) => Description {
-                kind: Kind::Disturbance,
+            Fault::Undiallable { node } | Fault::NoCallBacks { node } => Description {
+                harm: Harm::Passing,
                 end: End::Healed,
                 hinders: Hinders::NamedNodes,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Node(node),
-            },
-
-            // Steps that end other faults.
-            Fault::Heal => Description {
-                kind: Kind::Ending,
-                end: End::Untracked,
-                hinders: Hinders::Nobody,
-                mechanism: Mechanism::Ending,
-                target: Target::Cluster,
-            },
-            Fault::Smooth => Description {
-                kind: Kind::Ending,
-                end: End::Untracked,
-                hinders: Hinders::Nobody,
-                mechanism: Mechanism::Unsupported,
-                target: Target::Cluster,
-            },
-            Fault::Ends(cut) => Description {
-                kind: Kind::Ending,
-                end: End::Untracked,
-                hinders: Hinders::Nobody,
-                mechanism: Mechanism::Ending,
-                target: Target::SameAs(cut),
-            },
-            Fault::Link(from, to, LinkKind::Good) => Description {
-                kind: Kind::Ending,
-                end: End::Setting(Fault::Link(*from, *to, LinkKind::Good)),
-                hinders: Hinders::Nobody,
-                mechanism: Mechanism::Ending,
-                target: Target::Direction(from, to),
-            },
-            Fault::Line(node, property, 0) => Description {
-                kind: Kind::Ending,
-                end: End::Setting(Fault::Line(*node, *property, 0)),
-                hinders: Hinders::Nobody,
-                mechanism: Mechanism::Ending,
-                target: Target::Node(node),
-            },
-            Fault::Start(node)
-            | Fault::SlowNode(node, false)
-            | Fault::NewerBuild(node, false)
-            | Fault::SlowDisk(node, false)
-            | Fault::FullDisk(node, false) => Description {
-                kind: Kind::Ending,
-                end: End::Untracked,
-                hinders: Hinders::Nobody,
-                mechanism: Mechanism::Ending,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
 
             // Connections, links and lines.
-            Fault::Reset(a, b) => Description {
-                kind: Kind::Disturbance,
+            Fault::Reset { node, other } => Description {
+                harm: Harm::Passing,
                 end: End::AtOnce,
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Network,
-                target: Target::Pair(a, b),
+                named: Named::Pair(node, other),
             },
-            Fault::Lose(a, b) => Description {
-                kind: Kind::Disturbance,
+            Fault::Lose { node, other } => Description {
+                harm: Harm::Passing,
                 end: End::AtOnce,
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Pair(a, b),
+                named: Named::Pair(node, other),
             },
-            Fault::Link(from, to, LinkKind::Slow | LinkKind::Delayed(_)) => Description {
-                kind: Kind::Disturbance,
-                end: End::Setting(Fault::Link(*from, *to, LinkKind::Good)),
+            Fault::Link {
+                from,
+                to,
+                kind: LinkKind::Slow | LinkKind::Delayed(_),
+            } => Description {
+                harm: Harm::Passing,
+                end: End::Setting(Ending::GoodLink { from, to }.into()),
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Network,
-                target: Target::Direction(from, to),
+                named: Named::Direction(from, to),
             },
-            Fault::Link(from, to, LinkKind::Lossy) => Description {
-                kind: Kind::Disturbance,
-                end: End::Setting(Fault::Link(*from, *to, LinkKind::Good)),
+            Fault::Link {
+                from,
+                to,
+                kind: LinkKind::Lossy,
+            } => Description {
+                harm: Harm::Passing,
+                end: End::Setting(Ending::GoodLink { from, to }.into()),
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Direction(from, to),
+                named: Named::Direction(from, to),
             },
-            Fault::Link(from, to, LinkKind::Breaking) => Description {
-                kind: Kind::Disturbance,
-                end: End::Setting(Fault::Link(*from, *to, LinkKind::Good)),
+            Fault::Link {
+                from,
+                to,
+                kind: LinkKind::Breaking,
+            } => Description {
+                harm: Harm::Passing,
+                end: End::Setting(Ending::GoodLink { from, to }.into()),
                 hinders: Hinders::NamedNodes,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Direction(from, to),
+                named: Named::Direction(from, to),
             },
-            Fault::Line(node, property @ (LineProperty::RoundTrip | LineProperty::Bandwidth), _) => {
-                Description {
-                    kind: Kind::Disturbance,
-                    end: End::Setting(Fault::Line(*node, *property, 0)),
-                    hinders: Hinders::Nobody,
-                    mechanism: Mechanism::Network,
-                    target: Target::Node(node),
-                }
-            }
-            Fault::Line(node, property @ LineProperty::PacketLoss, _) => Description {
-                kind: Kind::Disturbance,
-                end: End::Setting(Fault::Line(*node, *property, 0)),
+            Fault::Line {
+                node,
+                property: property @ (LineProperty::RoundTrip | LineProperty::Bandwidth),
+                ..
+            } => Description {
+                harm: Harm::Passing,
+                end: End::Setting(Ending::RestoreLine { node, property }.into()),
+                hinders: Hinders::Nobody,
+                mechanism: Mechanism::Network,
+                named: Named::Node(node),
+            },
+            Fault::Line {
+                node,
+                property: property @ LineProperty::PacketLoss,
+                ..
+            } => Description {
+                harm: Harm::Passing,
+                end: End::Setting(Ending::RestoreLine { node, property }.into()),
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::PacketFilter,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::Line(node, property @ LineProperty::Mtu, _) => Description {
-                kind: Kind::Disturbance,
-                end: End::Setting(Fault::Line(*node, *property, 0)),
+            Fault::Line {
+                node,
+                property: property @ LineProperty::Mtu,
+                ..
+            } => Description {
+                harm: Harm::Passing,
+                end: End::Setting(Ending::RestoreLine { node, property }.into()),
                 hinders: Hinders::NamedNodes,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
 
             // Faults that are aimed at the current leader.
-            Fault::BlinkLeader(ms) => Description {
-                kind: Kind::Disturbance,
+            Fault::BlinkLeader { lasts_ms } => Description {
+                harm: Harm::Passing,
                 end: End::After {
-                    ms: *ms,
+                    ms: lasts_ms,
                     extra_ms: BLINK_MS,
                 },
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Leader,
+                named: Named::Leader,
             },
-            Fault::HangLeader(ms) => Description {
-                kind: Kind::Disturbance,
-                end: End::After { ms: *ms, extra_ms: 0 },
+            Fault::HangLeader { lasts_ms } => Description {
+                harm: Harm::Passing,
+                end: End::After {
+                    ms: lasts_ms,
+                    extra_ms: 0,
+                },
                 hinders: Hinders::AllNodes,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Leader,
+                named: Named::Leader,
             },
-            Fault::StallFollowers(ms) | Fault::RestartFollower(ms) => Description {
-                kind: Kind::Disturbance,
-                end: End::After { ms: *ms, extra_ms: 0 },
+            Fault::StallFollowers { lasts_ms } | Fault::RestartFollower { lasts_ms } => Description {
+                harm: Harm::Passing,
+                end: End::After {
+                    ms: lasts_ms,
+                    extra_ms: 0,
+                },
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Leader,
+                named: Named::Leader,
             },
-            Fault::StrandLeader(ms) => Description {
-                kind: Kind::Disturbance,
+            Fault::StrandLeader { lasts_ms } => Description {
+                harm: Harm::Passing,
                 end: End::HealedOrAfter {
-                    ms: *ms,
+                    ms: lasts_ms,
                     extra_ms: STRAND_HEALS_MS,
                 },
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Leader,
+                named: Named::Leader,
             },
-            Fault::CornerLeader(ms) | Fault::UndiallableLeader(ms) => Description {
-                kind: Kind::Disturbance,
-                end: End::HealedOrAfter { ms: *ms, extra_ms: 0 },
+            Fault::CornerLeader { lasts_ms } | Fault::UndiallableLeader { lasts_ms } => Description {
+                harm: Harm::Passing,
+                end: End::HealedOrAfter {
+                    ms: lasts_ms,
+                    extra_ms: 0,
+                },
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Leader,
-            },
-            // This is only a wrapper. `Fault::effect` returns the fault inside, which has its own row.
-            Fault::OnLeader(fault, _) => Description {
-                kind: Kind::Disturbance,
-                end: End::Untracked,
-                hinders: Hinders::Nobody,
-                mechanism: Mechanism::Unsupported,
-                target: Target::LeaderIn(fault),
+                named: Named::Leader,
             },
 
             // Processes and clocks.
             Fault::Crash { node, silent, loss } => Description {
-                kind: Kind::Disturbance,
-                end: End::Step(Fault::Start(*node)),
+                harm: Harm::Passing,
+                end: End::Step(Ending::Start { node }.into()),
                 hinders: Hinders::NamedNodes,
                 mechanism: match loss {
                     None => Mechanism::Signal,
-                    Some(_) if *silent => Mechanism::PowerCut,
+                    Some(_) if silent => Mechanism::PowerCut,
                     Some(_) => Mechanism::Unsupported,
                 },
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
             Fault::CrashAtChange => Description {
-                kind: Kind::Disturbance,
+                harm: Harm::Passing,
                 end: End::Untracked,
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Cluster,
+                named: Named::Cluster,
             },
-            Fault::Pause(node, ms) => Description {
-                kind: Kind::Disturbance,
-                end: End::After { ms: *ms, extra_ms: 0 },
+            Fault::Pause { node, lasts_ms } => Description {
+                harm: Harm::Passing,
+                end: End::After {
+                    ms: lasts_ms,
+                    extra_ms: 0,
+                },
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Signal,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::Restart(node) => Description {
-                kind: Kind::Disturbance,
-                end: End::NextStart(*node),
+            Fault::Restart { node } => Description {
+                harm: Harm::Passing,
+                end: End::NextStart(node),
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Signal,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::Wrong(node) => Description {
-                kind: Kind::Disturbance,
+            Fault::Wrong { node } => Description {
+                harm: Harm::Passing,
                 end: End::Untracked,
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::SlowNode(node, true) => Description {
-                kind: Kind::Disturbance,
-                end: End::Step(Fault::SlowNode(*node, false)),
+            Fault::SlowNode { node } => Description {
+                harm: Harm::Passing,
+                end: End::Step(Ending::QuickNode { node }.into()),
                 hinders: Hinders::NamedNodes,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::NewerBuild(node, true) => Description {
-                kind: Kind::Disturbance,
-                end: End::Step(Fault::NewerBuild(*node, false)),
+            Fault::NewerBuild { node } => Description {
+                harm: Harm::Passing,
+                end: End::Step(Ending::CurrentBuild { node }.into()),
                 hinders: Hinders::NamedNodes,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::Clock(node, ms) => Description {
-                kind: Kind::Disturbance,
-                end: End::Step(Fault::Clock(*node, ms.wrapping_neg())),
+            Fault::Clock { node, by_ms } => Description {
+                harm: Harm::Passing,
+                end: End::Step(
+                    Fault::Clock {
+                        node,
+                        by_ms: by_ms.wrapping_neg(),
+                    }
+                    .into(),
+                ),
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Clock,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
 
             // Disks and files.
-            Fault::FailSync(node) => Description {
-                kind: Kind::Disturbance,
-                end: End::NextStart(*node),
+            Fault::FailSync { node } => Description {
+                harm: Harm::Passing,
+                end: End::NextStart(node),
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Sync,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::FailFileSync(node)
-            | Fault::FailDirSync(node, _)
-            | Fault::CrashAtFile(node)
-            | Fault::CrashAtFileKind(node, _) => Description {
-                kind: Kind::Disturbance,
-                end: End::NextStart(*node),
+            Fault::FailFileSync { node }
+            | Fault::FailDirSync { node, .. }
+            | Fault::CrashAtFile { node }
+            | Fault::CrashAtFileKind { node, .. } => Description {
+                harm: Harm::Passing,
+                end: End::NextStart(node),
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::SlowDisk(node, true) | Fault::LateDisk(node, _) => Description {
-                kind: Kind::Disturbance,
-                end: End::Setting(Fault::SlowDisk(*node, false)),
+            Fault::SlowDisk { node } | Fault::LateDisk { node, .. } => Description {
+                harm: Harm::Passing,
+                end: End::Setting(Ending::QuickDisk { node }.into()),
                 hinders: Hinders::NamedNodes,
                 mechanism: Mechanism::Sync,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::HangDisk(node) => Description {
-                kind: Kind::Disturbance,
-                end: End::Setting(Fault::SlowDisk(*node, false)),
+            Fault::HangDisk { node } => Description {
+                harm: Harm::Passing,
+                end: End::Setting(Ending::QuickDisk { node }.into()),
                 hinders: Hinders::NamedNodes,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::FullDisk(node, true) => Description {
-                kind: Kind::Disturbance,
-                end: End::Step(Fault::FullDisk(*node, false)),
+            Fault::FullDisk { node } => Description {
+                harm: Harm::Passing,
+                end: End::Step(Ending::FreeDisk { node }.into()),
                 hinders: Hinders::NamedNodes,
                 mechanism: Mechanism::FullDisk,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::Rot(node) | Fault::Latent(node) | Fault::Misdirect(node) => Description {
-                kind: Kind::Damage,
+            Fault::Rot { node } | Fault::Latent { node } | Fault::Misdirect { node } => Description {
+                harm: Harm::Damage,
                 end: End::Untracked,
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::ZeroLogEnd(node) => Description {
-                kind: Kind::Damage,
-                end: End::NextStart(*node),
+            Fault::ZeroLogEnd { node } => Description {
+                harm: Harm::Damage,
+                end: End::NextStart(node),
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
-            Fault::LoseFile(node, _) | Fault::ShortenFile(node, _) | Fault::EmptyDisk(node) => Description {
-                kind: Kind::Damage,
-                end: End::Step(Fault::Start(*node)),
+            Fault::LoseFile { node, .. } | Fault::ShortenFile { node, .. } | Fault::EmptyDisk { node } => {
+                Description {
+                    harm: Harm::Damage,
+                    end: End::Step(Ending::Start { node }.into()),
+                    hinders: Hinders::NamedNodes,
+                    mechanism: Mechanism::Unsupported,
+                    named: Named::Node(node),
+                }
+            }
+            Fault::WrongDisk { node, other } => Description {
+                harm: Harm::Damage,
+                end: End::Step(Ending::Start { node }.into()),
                 hinders: Hinders::NamedNodes,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Node(node),
+                named: Named::Pair(node, other),
             },
-            Fault::WrongDisk(node, other) => Description {
-                kind: Kind::Damage,
-                end: End::Step(Fault::Start(*node)),
-                hinders: Hinders::NamedNodes,
-                mechanism: Mechanism::Unsupported,
-                target: Target::Pair(node, other),
-            },
-            Fault::DamageArchive(node) => Description {
-                kind: Kind::RepairableDamage,
+            Fault::DamageArchive { node } => Description {
+                harm: Harm::RepairableDamage,
                 end: End::Untracked,
                 hinders: Hinders::Nobody,
                 mechanism: Mechanism::Unsupported,
-                target: Target::Node(node),
-            },
-
-            // Admin operations.
-            Fault::Join(node)
-            | Fault::Promote(node)
-            | Fault::Remove(node)
-            | Fault::RotateKey(node)
-            | Fault::Snapshot(node) => Description {
-                kind: Kind::Order,
-                end: End::Untracked,
-                hinders: Hinders::Nobody,
-                mechanism: Mechanism::Unsupported,
-                target: Target::Node(node),
-            },
-            Fault::RemoveLeader => Description {
-                kind: Kind::Order,
-                end: End::Untracked,
-                hinders: Hinders::Nobody,
-                mechanism: Mechanism::Unsupported,
-                target: Target::Cluster,
-            },
-            Fault::Transfer(node) => Description {
-                kind: Kind::Order,
-                end: End::Untracked,
-                hinders: Hinders::Nobody,
-                mechanism: Mechanism::Admin,
-                target: Target::Node(node),
+                named: Named::Node(node),
             },
         }
     }
+}
 
-    /// Returns the fault inside a [`Fault::OnLeader`], or else this fault.
-    pub(crate) fn effect(&self) -> &Fault {
+impl<N: NodeRef> Ending<N> {
+    fn describe(&self) -> Description<N> {
+        let row = Description::harmless;
+        // A default value is a setting too, so a scenario can give it a `for`.
+        let setting = || End::Setting(Step::End(self.clone()));
+
+        match *self {
+            Ending::Heal => row(End::Untracked, Mechanism::Ending, Named::Cluster),
+            Ending::HealOne(ref fault) => {
+                let nodes = fault.describe().named.into_nodes();
+                row(End::Untracked, Mechanism::Ending, Named::OfEnded(nodes))
+            }
+            Ending::Smooth => row(End::Untracked, Mechanism::Unsupported, Named::Cluster),
+            Ending::GoodLink { from, to } => row(setting(), Mechanism::Ending, Named::Direction(from, to)),
+            Ending::RestoreLine { node, .. } => row(setting(), Mechanism::Ending, Named::Node(node)),
+            Ending::Start { node }
+            | Ending::QuickNode { node }
+            | Ending::CurrentBuild { node }
+            | Ending::QuickDisk { node }
+            | Ending::FreeDisk { node } => row(End::Untracked, Mechanism::Ending, Named::Node(node)),
+        }
+    }
+}
+
+impl<N: NodeRef> Order<N> {
+    fn describe(&self) -> Description<N> {
+        let (mechanism, named) = match *self {
+            Order::Join { node }
+            | Order::Promote { node }
+            | Order::Remove { node }
+            | Order::RotateKey { node }
+            | Order::Snapshot { node } => (Mechanism::Unsupported, Named::Node(node)),
+            Order::RemoveLeader => (Mechanism::Unsupported, Named::Cluster),
+            Order::Transfer { node } => (Mechanism::Admin, Named::Node(node)),
+        };
+        Description::harmless(End::Untracked, mechanism, named)
+    }
+}
+
+impl Fault {
+    /// The nodes that the fault names.
+    pub(crate) fn nodes(&self) -> Vec<u64> {
+        self.describe().named.into_nodes()
+    }
+
+    /// Whether it has no effect unless there is a leader when it is due.
+    pub(crate) fn needs_leader(&self) -> bool {
+        matches!(self.describe().named, Named::Leader)
+    }
+
+    /// Whether this fault can keep a node from following the others.
+    pub(super) fn hinders(&self, node: u64) -> bool {
+        match self.describe().hinders {
+            Hinders::Nobody => false,
+            Hinders::NamedNodes => self.nodes().contains(&node),
+            Hinders::AllNodes => true,
+        }
+    }
+}
+
+impl<N: NodeRef> Step<N> {
+    fn describe(&self) -> Description<N> {
         match self {
-            Fault::OnLeader(fault, _) => fault,
-            fault => fault,
+            Step::Inject(fault) => fault.describe(),
+            Step::End(ending) => ending.describe(),
+            Step::Order(order) => order.describe(),
+            // It does nothing until the leader is known. `Step::effect` returns the step inside.
+            Step::OnLeader { .. } => {
+                Description::harmless(End::Untracked, Mechanism::Unsupported, Named::Cluster)
+            }
         }
     }
 
-    fn kind(&self) -> Kind {
-        self.clone().describe().kind
-    }
-
-    /// Whether this step only ends an earlier fault.
-    pub(crate) fn is_ending(&self) -> bool {
-        self.kind() == Kind::Ending
-    }
-
-    /// Whether this is an admin operation, which is sent to the cluster as a request. All other steps are
-    /// injected directly.
-    pub(crate) fn is_order(&self) -> bool {
-        self.effect().kind() == Kind::Order
-    }
-
-    /// Returns the node that this fault may disable permanently.
-    pub(crate) fn risks(&self) -> Option<u64> {
-        let fault = self.effect();
-        match fault.kind() {
-            Kind::Damage | Kind::RepairableDamage => fault.nodes().first().copied(),
-            Kind::Disturbance | Kind::Ending | Kind::Order => None,
+    /// Returns the node that this step may disable permanently.
+    pub(crate) fn risks(&self) -> Option<Target> {
+        match self.effect().describe().harm {
+            Harm::Damage | Harm::RepairableDamage => self.targets().first().copied(),
+            Harm::Passing => None,
         }
     }
 
-    /// Returns the node whose synced data this fault destroys beyond repair, unless that is a leader that
+    /// Returns the node whose synced data this step destroys beyond repair, unless that is a leader that
     /// isn't known yet.
     pub(crate) fn damages(&self) -> Option<u64> {
-        if self.effect().kind() != Kind::Damage {
+        if self.effect().describe().harm != Harm::Damage {
             return None;
         }
-        self.risks().filter(|node| *node != LEADER)
+        self.risks()?.id()
     }
 
-    pub(super) fn how_it_ends(&self) -> End {
-        self.clone().describe().end
+    pub(super) fn how_it_ends(&self) -> End<N> {
+        self.describe().end
     }
 
-    /// Returns the step that undoes this fault, if there is one.
-    pub(crate) fn undone_by(&self) -> Option<Fault> {
-        match self.how_it_ends() {
-            End::Healed => Some(self.clone().ends()),
-            End::Step(step) | End::Setting(step) => Some(step),
-            End::Untracked
-            | End::AtOnce
-            | End::After { .. }
-            | End::HealedOrAfter { .. }
-            | End::NextStart(_) => None,
+    /// Returns the step that undoes this one, if there is one.
+    pub(crate) fn undone_by(&self) -> Option<Step<N>> {
+        match (self.how_it_ends(), self) {
+            (End::Healed, Step::Inject(fault)) => Some(Step::End(Ending::HealOne(fault.clone()))),
+            (End::Step(step) | End::Setting(step), _) => Some(step),
+            _ => None,
         }
     }
 
-    /// Whether this is a partition that lasts until it is ended or healed. Excludes [`Fault::IsolateLeader`],
+    /// Whether it injects a partition, or a fault that ends as one does. Excludes [`Fault::IsolateLeader`],
     /// whose target is unknown until it is injected.
     pub(crate) fn cuts(&self) -> bool {
-        matches!(self.how_it_ends(), End::Healed) && !self.needs_leader()
+        let Description { end, named, .. } = self.describe();
+        matches!(end, End::Healed) && !matches!(named, Named::Leader)
     }
 
     /// Whether this sets a link, a line or the speed of a disk to one of several values.
@@ -591,63 +562,41 @@ impl Fault {
         }
     }
 
-    /// Whether this fault can keep a node from following the others.
-    pub(super) fn hinders(&self, node: u64) -> bool {
-        match self.clone().describe().hinders {
-            Hinders::Nobody => false,
-            Hinders::NamedNodes => self.nodes().contains(&node),
-            Hinders::AllNodes => true,
-        }
-    }
-
     pub(crate) fn mechanism(&self) -> Mechanism {
-        self.clone().describe().mechanism
+        self.describe().mechanism
     }
 
-    /// The nodes that the fault names.
-    pub(crate) fn nodes(&self) -> Vec<u64> {
-        match self.clone().describe().target {
-            Target::Cluster | Target::Leader => Vec::new(),
-            Target::Node(node) => vec![*node],
-            Target::Pair(a, b) | Target::Direction(a, b) => vec![*a, *b],
-            Target::Side(side) => side.iter().copied().collect(),
-            Target::SameAs(cut) => cut.nodes(),
-            Target::LeaderIn(fault) => fault.nodes().into_iter().filter(|node| *node != LEADER).collect(),
+    /// The property of a line that this step sets, and its value. A link's fixed delay counts as half of a
+    /// round trip.
+    pub(crate) fn line_value(&self) -> Option<(LineProperty, u64)> {
+        match self.effect() {
+            Step::Inject(Fault::Line { property, value, .. }) => Some((property, value)),
+            Step::End(Ending::RestoreLine { property, .. }) => Some((property, 0)),
+            Step::Inject(Fault::Link {
+                kind: LinkKind::Delayed(ms),
+                ..
+            }) => Some((LineProperty::RoundTrip, ms.saturating_mul(2))),
+            _ => None,
         }
+    }
+
+    /// The nodes that the step names, which may include the leader.
+    pub(super) fn targets(&self) -> Vec<Target> {
+        self.effect().describe().named.into_nodes()
+    }
+
+    /// The nodes that the step names by their ids.
+    pub(crate) fn nodes(&self) -> Vec<u64> {
+        self.targets().into_iter().filter_map(Target::id).collect()
     }
 
     /// Whether its nodes are one side of a partition.
     pub(super) fn names_side(&self) -> bool {
-        matches!(self.clone().describe().target, Target::Side(_))
+        matches!(self.describe().named, Named::Side(_))
     }
 
     /// Whether its nodes are the sender and the receiver of a link.
     pub(crate) fn names_direction(&self) -> bool {
-        matches!(self.clone().describe().target, Target::Direction(..))
-    }
-
-    /// Whether it has no effect unless there is a leader when it is due.
-    pub(crate) fn needs_leader(&self) -> bool {
-        matches!(self.clone().describe().target, Target::Leader)
-    }
-
-    /// Replaces [`LEADER`] with `leader`. Returns `None` if the fault needs two nodes and the leader is both.
-    pub(crate) fn with_leader(&self, leader: u64) -> Option<Fault> {
-        let resolve = |node: u64| if node == LEADER { leader } else { node };
-
-        let mut fault = self.clone();
-        match fault.describe().target {
-            Target::Node(node) => *node = resolve(*node),
-            Target::Pair(a, b) | Target::Direction(a, b) => {
-                *a = resolve(*a);
-                *b = resolve(*b);
-                if a == b {
-                    return None;
-                }
-            }
-            Target::Side(side) => *side = side.iter().copied().map(resolve).collect(),
-            Target::Cluster | Target::Leader | Target::SameAs(_) | Target::LeaderIn(_) => {}
-        }
-        Some(fault)
+        matches!(self.describe().named, Named::Direction(..))
     }
 }

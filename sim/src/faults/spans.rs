@@ -5,9 +5,9 @@ use std::ops::Range;
 
 use checkers::wording::{list, nodes};
 
-use super::Fault;
 use super::description::End;
 use super::timeline::{Event, EventKind, Timeline};
+use super::{Ending, Fault, Partition, Step};
 use crate::support::trace::Origin;
 
 /// Faults that began and ended together.
@@ -22,19 +22,22 @@ impl Span {
     /// Its faults in words, for headings.
     pub(crate) fn describe(&self) -> String {
         list(self.faults.iter().map(|fault| match fault {
-            Fault::Partition(side) if side.len() == 1 => {
+            Fault::Partition(Partition::Split { side }) if side.len() == 1 => {
                 format!("{} is cut off from the other nodes", nodes(side))
             }
-            Fault::Partition(side) => format!("{} are cut off from the other nodes", nodes(side)),
+            Fault::Partition(Partition::Split { side }) => {
+                format!("{} are cut off from the other nodes", nodes(side))
+            }
             fault => fault.to_string(),
         }))
     }
 }
 
-impl Fault {
+impl Step {
     /// Whether this has no further effect while an equal fault is in force.
     fn is_idempotent(&self) -> bool {
-        self.undone_by().is_some() && !matches!(self, Fault::Clock(..) | Fault::IsolateLeader)
+        self.undone_by().is_some()
+            && !matches!(self, Step::Inject(Fault::Clock { .. } | Fault::IsolateLeader))
     }
 }
 
@@ -46,9 +49,9 @@ impl Timeline {
     }
 
     /// The faults that had no effect, each with the time at which it was due and the reason.
-    pub(crate) fn missed(&self) -> impl Iterator<Item = (u64, &Fault, &'static str)> {
+    pub(crate) fn missed(&self) -> impl Iterator<Item = (u64, &Step, &'static str)> {
         self.events.iter().filter_map(|event| match &event.what {
-            EventKind::Missed { due_ms, fault, why } => Some((*due_ms, fault, *why)),
+            EventKind::Missed { due_ms, step, why } => Some((*due_ms, step, *why)),
             _ => None,
         })
     }
@@ -74,46 +77,49 @@ impl Timeline {
         let last_ms = self.events.last().map_or(0, |event| event.at_ms);
         let quiet_ms = self.quiet_ms();
         let is_relevant = |event: &&Event| {
-            matches!(event.what, EventKind::Fault(_) | EventKind::Up)
+            matches!(event.what, EventKind::Step(_) | EventKind::Up)
                 && quiet_ms.is_none_or(|quiet_ms| event.at_ms < quiet_ms)
         };
         let events: Vec<&Event> = self.events.iter().filter(is_relevant).collect();
 
         // These two kill the node even if it has no such file.
-        let missed = self
-            .missed()
-            .filter(|(_, fault, _)| !matches!(fault, Fault::LoseFile(..) | Fault::ShortenFile(..)));
-        let missed: Vec<_> = missed.map(|(due_ms, fault, _)| (due_ms, fault)).collect();
+        let missed = self.missed().filter(|(_, step, _)| {
+            !matches!(
+                step,
+                Step::Inject(Fault::LoseFile { .. } | Fault::ShortenFile { .. })
+            )
+        });
+        let missed: Vec<_> = missed.map(|(due_ms, step, _)| (due_ms, step)).collect();
 
         let mut periods: Vec<(Range<u64>, &Fault)> = Vec::new();
         // The steps that end only one fault, and have ended theirs. The jump that ends a clock jump is not a
         // fault of its own.
         let mut used = BTreeSet::new();
         for (position, event) in events.iter().enumerate() {
-            let EventKind::Fault(fault) = &event.what else {
+            let EventKind::Step(injection @ Step::Inject(fault)) = &event.what else {
                 continue;
             };
-            let is_skipped = fault.is_ending() || fault.is_order() || used.contains(&position);
-            if is_skipped || missed.contains(&(event.at_ms, fault)) {
+            if used.contains(&position) || missed.contains(&(event.at_ms, injection)) {
                 continue;
             }
 
             // A fault lasts until the end of the fault phase, of its own duration, or its ending step,
             // whichever comes first.
             let mut until_ms = quiet_ms.unwrap_or(last_ms);
-            if let Some(ms) = fault.lasts_in_all() {
+            if let Some(ms) = injection.lasts_in_all() {
                 until_ms = until_ms.min(event.at_ms.saturating_add(ms));
             }
             let mut later = position + 1..events.len();
-            if let Some(ending) = later.find(|later| !used.contains(later) && ends(events[*later], fault)) {
+            if let Some(ending) = later.find(|later| !used.contains(later) && ends(events[*later], injection))
+            {
                 until_ms = until_ms.min(events[ending].at_ms);
-                if matches!(&events[ending].what, EventKind::Fault(step) if !step.ends_overlapping()) {
+                if matches!(&events[ending].what, EventKind::Step(step) if !step.ends_overlapping()) {
                     used.insert(ending);
                 }
             }
 
             let continued = periods.iter_mut().find(|(lasts, earlier)| {
-                *earlier == fault && lasts.end >= event.at_ms && fault.is_idempotent()
+                *earlier == fault && lasts.end >= event.at_ms && injection.is_idempotent()
             });
             match continued {
                 Some((lasts, _)) => lasts.end = lasts.end.max(until_ms),
@@ -149,13 +155,13 @@ impl Timeline {
 fn mutual_refusals_until_ms(periods: &[(Range<u64>, &Fault)], node: u64) -> Option<u64> {
     let mut until_ms = None;
     for (outbound, fault) in periods {
-        let Fault::Refuse(from, peer) = **fault else {
+        let Fault::Refuse { from, to: peer } = **fault else {
             continue;
         };
         for (inbound, other) in periods {
             let end_ms = outbound.end.min(inbound.end);
             if from == node
-                && **other == Fault::Refuse(peer, node)
+                && **other == (Fault::Refuse { from: peer, to: node })
                 && outbound.start.max(inbound.start) < end_ms
             {
                 until_ms = until_ms.max(Some(end_ms));
@@ -166,11 +172,11 @@ fn mutual_refusals_until_ms(periods: &[(Range<u64>, &Fault)], node: u64) -> Opti
 }
 
 /// Whether an event ends an earlier fault.
-fn ends(event: &Event, fault: &Fault) -> bool {
+fn ends(event: &Event, fault: &Step) -> bool {
     match (fault.how_it_ends(), &event.what) {
         (End::NextStart(node), what) => *what == EventKind::Up && event.who == Origin::Node(node),
-        (End::HealedOrAfter { .. }, what) => matches!(what, EventKind::Fault(Fault::Heal)),
-        (_, EventKind::Fault(step)) => step.undoes(fault) || step.replaces(fault),
+        (End::HealedOrAfter { .. }, what) => matches!(what, EventKind::Step(Step::End(Ending::Heal))),
+        (_, EventKind::Step(step)) => step.undoes(fault) || step.replaces(fault),
         _ => false,
     }
 }
@@ -182,19 +188,50 @@ mod tests {
 
     #[test]
     fn only_a_fault_that_keeps_a_node_from_following_postpones_its_deadline() {
-        let line = |property| vec![Fault::Line(2, property, 300)];
+        let line = |property| {
+            vec![Step::Inject(Fault::Line {
+                node: 2,
+                property,
+                value: 300,
+            })]
+        };
         for (faults, until_ms) in [
             (line(LineProperty::RoundTrip), 0),
             (line(LineProperty::PacketLoss), 0),
             (line(LineProperty::Bandwidth), 0),
-            (vec![Fault::Link(1, 2, LinkKind::Delayed(20))], 0),
-            (vec![Fault::Refuse(1, 2), Fault::Refuse(2, 3)], 0),
-            (vec![Fault::Refuse(1, 3), Fault::Refuse(3, 1)], 0),
-            (vec![Fault::Refuse(1, 2), Fault::Refuse(2, 1)], 100),
+            (
+                vec![Step::Inject(Fault::Link {
+                    from: 1,
+                    to: 2,
+                    kind: LinkKind::Delayed(20),
+                })],
+                0,
+            ),
+            (
+                vec![
+                    Step::Inject(Fault::Refuse { from: 1, to: 2 }),
+                    Step::Inject(Fault::Refuse { from: 2, to: 3 }),
+                ],
+                0,
+            ),
+            (
+                vec![
+                    Step::Inject(Fault::Refuse { from: 1, to: 3 }),
+                    Step::Inject(Fault::Refuse { from: 3, to: 1 }),
+                ],
+                0,
+            ),
+            (
+                vec![
+                    Step::Inject(Fault::Refuse { from: 1, to: 2 }),
+                    Step::Inject(Fault::Refuse { from: 2, to: 1 }),
+                ],
+                100,
+            ),
             (line(LineProperty::Mtu), 100),
-            (vec![Fault::Cut(1, 2)], 100),
+            (vec![Step::from(Partition::Cut { node: 1, other: 2 })], 100),
         ] {
-            let begun = faults.iter().map(|fault| (10, EventKind::Fault(fault.clone())));
+            let begun = faults.iter().map(|fault| (10, EventKind::Step(fault.clone())));
             let events = begun.chain([(100, EventKind::Quiet)]);
             let who = Origin::World;
             let timeline = Timeline {
@@ -209,21 +246,30 @@ mod tests {
     fn a_fault_lasts_until_its_ending_or_the_final_checks() {
         let missed = EventKind::Missed {
             due_ms: 70,
-            fault: Fault::CrashAtChange,
+            step: Step::Inject(Fault::CrashAtChange),
             why: "",
         };
         let events = [
-            (10, EventKind::Fault(Fault::Ring)),
-            (20, EventKind::Fault(Fault::crash(1, None))),
-            (20, EventKind::Fault(Fault::crash(2, None))),
-            (30, EventKind::Fault(Fault::Clock(3, 5))),
-            (40, EventKind::Fault(Fault::Heal)),
-            (50, EventKind::Fault(Fault::Clock(3, -5))),
-            (60, EventKind::Fault(Fault::Pause(3, 7))),
-            (70, EventKind::Fault(Fault::CrashAtChange)),
+            (10, EventKind::Step(Step::from(Partition::Ring))),
+            (20, EventKind::Step(Step::Inject(Fault::crash(1, None)))),
+            (20, EventKind::Step(Step::Inject(Fault::crash(2, None)))),
+            (
+                30,
+                EventKind::Step(Step::Inject(Fault::Clock { node: 3, by_ms: 5 })),
+            ),
+            (40, EventKind::Step(Step::End(Ending::Heal))),
+            (
+                50,
+                EventKind::Step(Step::Inject(Fault::Clock { node: 3, by_ms: -5 })),
+            ),
+            (
+                60,
+                EventKind::Step(Step::Inject(Fault::Pause { node: 3, lasts_ms: 7 })),
+            ),
+            (70, EventKind::Step(Step::Inject(Fault::CrashAtChange))),
             (100, EventKind::Quiet),
             (100, missed),
-            (110, EventKind::Fault(Fault::crash(3, None))),
+            (110, EventKind::Step(Step::Inject(Fault::crash(3, None)))),
         ];
         let who = Origin::World;
         let timeline = Timeline {

@@ -32,6 +32,7 @@ use crate::clients::workload::http::API_PORT;
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::{Machine, Program, ip};
 use crate::faults::timeline::{self, EventKind, Role};
+use crate::harness::seal_follower::SealEvents;
 use crate::scenario::RunSpec;
 use crate::scenario::mix::Service;
 use crate::scenario::settings::NodeSettings;
@@ -287,6 +288,8 @@ pub(crate) struct ClusterSetup {
     wrong_from_ms: BTreeMap<u64, u64>,
     /// How often each node was given a new key.
     renewed: Arc<Mutex<BTreeMap<NodeId, u64>>>,
+    /// Present if the run follows a seal.
+    pub(super) seal_events: Option<SealEvents>,
     view: Shared,
 }
 
@@ -307,6 +310,7 @@ impl ClusterSetup {
             corrupt: case.corrupt.clone(),
             wrong_from_ms: case.wrong_from_ms(),
             renewed: Arc::default(),
+            seal_events: None,
             view,
         })
     }
@@ -583,6 +587,11 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
     let forges_log = config.falsify.is_some_and(|how| how.what.forges_log());
     view.lock().note_start(&config);
 
+    let mut options = NodeOptions::default();
+    if let Some(events) = &setup.seal_events {
+        options.seal_observer = events.observer(id, machine.time.clone());
+    }
+
     let synced = machine.disk.synced();
     let seams = Seams {
         disk: Arc::new(machine.disk),
@@ -590,9 +599,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
         clock: Arc::new(machine.clock),
         entropy: machine.entropy,
     };
-    let node = start(NodeOptions::default(), config, seams)
-        .await
-        .map_err(|e| e.to_string())?;
+    let node = start(options, config, seams).await.map_err(|e| e.to_string())?;
     let gateway = node.gateway().clone();
     let process = Process {
         boot: machine.boot,

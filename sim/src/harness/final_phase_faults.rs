@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use crate::clients::workload::roster;
 use crate::env::disk::Loss;
 use crate::env::world::World;
-use crate::faults::Fault;
+use crate::faults::{Ending, Fault};
 use crate::harness::cluster::ClusterView;
 use crate::support::rng::{PerMillion, Rng};
 
@@ -109,7 +109,7 @@ impl FinalPhaseFaults {
         }
 
         if self.roster.lock().away.is_none() {
-            world.schedule(now, Fault::Start(node));
+            world.schedule(now, Ending::Start { node });
             self.away = None;
             self.restarted = Some(Restarted {
                 node,
@@ -133,7 +133,7 @@ impl FinalPhaseFaults {
         self.restarted = None;
         let members = self.roster.lock().members.clone();
         for other in members.into_iter().filter(|other| *other != node) {
-            world.schedule(now, Fault::Reset(node, other));
+            world.schedule(now, Fault::Reset { node, other });
         }
         Some("a snapshot that was sent broke off")
     }
@@ -156,7 +156,7 @@ impl FinalPhaseFaults {
         for node in members.into_iter().filter(loses_power) {
             let restart_ms = power_loss_ms + self.rng.within(DOWNTIME_MS);
             world.schedule(power_loss_ms, power_loss(node));
-            world.schedule(restart_ms, Fault::Start(node));
+            world.schedule(restart_ms, Ending::Start { node });
         }
 
         if all_nodes {

@@ -2,7 +2,7 @@
 //!
 //! There are three kinds of run: [`scenario`] runs the whole product, [`disaster`] adds an operator who loses
 //! and recovers it, and [`raft_only`] runs the replicas without a ledger. [`run`] wraps each of them in a
-//! trace.
+//! trace. A scenario runs in the loop of [`simulation`], as a [community](crate::community) does.
 //!
 //! A run advances the [world](crate::env::world) step by step on one thread, so the same case always gives
 //! the same trace. That trace depends on the order of the random draws, spawns, timers and drops in these
@@ -20,3 +20,4 @@ pub(crate) mod raft_only;
 pub(crate) mod run;
 pub(crate) mod scenario;
 mod seal_follower;
+pub(crate) mod simulation;

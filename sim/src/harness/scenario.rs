@@ -5,8 +5,7 @@
 //! then. A case with a forged log has only the first.
 
 use std::io;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::rc::Rc;
+use std::panic::catch_unwind;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,20 +22,20 @@ use crate::clients::workload::rest::Rest;
 use crate::clients::workload::roster::{self, Roster};
 use crate::clients::workload::{self, parties};
 use crate::env::clock::EPOCH_MS;
-use crate::env::world::{Setup, World};
-use crate::faults::{Fault, Plan, timeline};
+
+use crate::faults::{Fault, Order, Plan, Step};
 use crate::harness::cluster::{ClusterSetup, ClusterView, sound_gateways};
 use crate::harness::dishonest::Dishonest;
 use crate::harness::final_phase_faults::FinalPhaseFaults;
 use crate::harness::ledger_fuzz;
 use crate::harness::observer::{CorrectableEpochs, Observer};
 use crate::harness::seal_follower::SealFollower;
+use crate::harness::simulation::{Driver, ProgramTurn, Simulation, start_world};
 use crate::outcome::trade::TradeResult;
 use crate::outcome::{PEER_BYTES, Report};
 use crate::scenario::RunSpec;
 use crate::scenario::timing::{BEYOND_TIMING, WIDE_AREA_GRACE_MS};
 use crate::support::rng::{PerMillion, Rng};
-use crate::support::trace::{self, Origin};
 
 /// Virtual time after the last fault within which the cluster must pass all final checks.
 const FINAL_CHECKS_MS: u64 = 60_000;
@@ -70,9 +69,9 @@ const REST_INTERVAL_MS: u64 = 200;
 /// continues until one of those checkers reports a violation, for at most [`AFTER_VIOLATION_MS`]: with a
 /// planted bug, it matters which checker detects it.
 pub fn run(case: &RunSpec, expected_checkers: &[Checker]) -> io::Result<Report> {
-    let mut run = Run::set_up(case)?;
+    let (mut run, mut simulation) = Run::set_up(case)?;
     if run.dishonest.forges_log {
-        return run.with_forged_log();
+        return run.with_forged_log(simulation);
     }
 
     // Other checkers notice an accepted forgery before it is certified.
@@ -80,56 +79,107 @@ pub fn run(case: &RunSpec, expected_checkers: &[Checker]) -> io::Result<Report> 
         .expect
         .iter()
         .any(|expect| expect.broken() == Some(Checker::Forgery));
-    let awaited_checkers = if awaits_forgery {
+    run.awaited_checkers = if awaits_forgery {
         &[Checker::Forgery]
     } else {
         expected_checkers
     };
-    run.step_until_done(awaited_checkers)?;
-    run.check_at_rest();
+    simulation.run(&mut run)?;
+    run.check_at_rest(&mut simulation);
 
-    let mut report = run.begin_report();
+    let mut report = run.begin_report(&mut simulation);
     if let Some(own) = &run.trade {
-        report.trade = TradeResult::measure(case, &own.bills.lock(), &run.history.lock(), &mut report);
+        report.trade = TradeResult::measure(case, &own.bills.lock(), &simulation.history.lock(), &mut report);
     }
     if let Some(trade) = &case.trade {
-        report.awaited_seals = trade.awaited_seals(&run.history.lock());
+        report.awaited_seals = trade.awaited_seals(&simulation.history.lock());
     }
     if let (Some(follower), Some(trade)) = (&run.follower, &case.trade) {
-        report.followed_seal = follower.finish(trade, &run.history.lock());
+        report.followed_seal = follower.finish(trade, &simulation.history.lock());
     }
-    run.check_encryption();
-    run.count_coverage();
-    run.conclude(&mut report);
+    check_encryption(&mut simulation);
+    count_coverage(&mut simulation);
+    run.conclude(simulation, &mut report);
     Ok(report)
 }
 
-/// The state of a run. Fields are dropped in declaration order, and drops can appear in the trace: `world`
-/// must be first and `view`, which holds the nodes' gateways, last.
+/// What a scenario adds to its [`Simulation`].
 struct Run<'a> {
-    world: World,
-    programs: Programs,
     final_faults: FinalPhaseFaults,
     setup: ClusterSetup,
-    observer: Observer,
     rest: Rest,
     dishonest: Dishonest,
     follower: Option<SealFollower>,
     case: &'a RunSpec,
     trade: Option<workload::OwnTrade>,
+    /// The checkers for whose violation the run waits after another one; see [`run`].
+    awaited_checkers: &'a [Checker],
     /// Virtual time after the last fault within which the clients must finish.
     time_limit_ms: u64,
     first_violation_ms: Option<u64>,
+    /// Whether a violation has ended the run.
+    is_cut_short: bool,
+    /// Whether the clients have begun to read the final state.
+    is_at_rest: bool,
     /// What the nodes had exchanged when the faults ended.
     peer_bytes: Option<u64>,
-    history: Arc<Mutex<History>>,
-    services: Arc<Mutex<Services>>,
-    view: Arc<Mutex<ClusterView>>,
+}
+
+impl Driver for Run<'_> {
+    fn is_over(&self, simulation: &Simulation) -> bool {
+        let world = &simulation.world;
+        let is_late = world.now_ms() >= world.quiet_from_ms() + self.time_limit_ms;
+        self.is_cut_short || world.clients_done() || is_late
+    }
+
+    fn before_programs(&mut self, simulation: &Simulation) -> ProgramTurn {
+        let world = &simulation.world;
+        if self.peer_bytes.is_none() && world.now_ms() >= self.case.duration_ms {
+            self.peer_bytes = Some(world.net().bytes_of_port(PEER_PORT));
+        }
+        ProgramTurn::StartOnceLed
+    }
+
+    fn before_checks(&mut self, simulation: &mut Simulation) {
+        if let Some(label) = self.final_faults.inject(&mut simulation.world) {
+            simulation.observer.watch.count(label, 1);
+        }
+    }
+
+    fn after_checks(&mut self, simulation: &mut Simulation) {
+        let Simulation {
+            world,
+            observer,
+            history,
+            view,
+            ..
+        } = simulation;
+        if let Some(follower) = &mut self.follower {
+            follower.look(world);
+        }
+        let found = self.dishonest.look(world, &view.lock());
+        view.lock().violations.extend(found);
+
+        if world.now_ms().is_multiple_of(REST_INTERVAL_MS) {
+            self.rest
+                .release_if(|goal| observer.has_reached(goal, world, &self.setup.cluster));
+        }
+        if !self.is_at_rest && history.lock().phase == workload::AT_REST {
+            self.is_at_rest = true;
+            self.time_limit_ms += READ_STATE_MS;
+            // A snapshot needs a certificate.
+            if observer.has_sound_quorum() {
+                observer.look_left_alone(world, &self.setup.cluster.log);
+            }
+        }
+
+        self.is_cut_short = self.violation_ends_run(simulation);
+    }
 }
 
 impl<'a> Run<'a> {
     /// Creates the checkers and starts the nodes and the clients.
-    fn set_up(case: &'a RunSpec) -> io::Result<Self> {
+    fn set_up(case: &'a RunSpec) -> io::Result<(Self, Simulation)> {
         case.note_day();
         let seed = case.seed;
         let nodes = case.nodes;
@@ -139,7 +189,10 @@ impl<'a> Run<'a> {
         let plan = case.plan();
         let roster = Roster::new(nodes, plan.orders().len());
         let mut observer = new_observer(case, &view, &roster);
-        let setup = ClusterSetup::new(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
+        let follower = case.follows.map(SealFollower::new);
+        let mut setup =
+            ClusterSetup::new(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
+        setup.seal_events = follower.as_ref().map(|follower| follower.events.clone());
         observer.correctable = CorrectableEpochs::new(setup.cluster.archive.archive_policy());
         let options = workload_options(case, &plan, &setup, Arc::clone(&roster));
 
@@ -176,20 +229,7 @@ impl<'a> Run<'a> {
             )
         };
 
-        let view_for_leader = Arc::clone(&view);
-        let view_for_change = Arc::clone(&view);
-        let setup_for_keys = setup.clone();
-        let world = World::new(Setup {
-            seed,
-            nodes,
-            node: setup.program(),
-            clients: Some(clients),
-            leader: Rc::new(move || view_for_leader.lock().leader()),
-            leader_of_change: Rc::new(move || view_for_change.lock().leader_of_change()),
-            new_key: Rc::new(move |node| setup_for_keys.renew_key(node)),
-            rough: case.rough,
-            plan,
-        })?;
+        let world = start_world(case, plan, &setup, &view, clients)?;
         if case.parties {
             world.net().watch(PEER_PORT, parties::WATCHED);
         }
@@ -210,135 +250,96 @@ impl<'a> Run<'a> {
             gateways: sound_gateways(case, &view),
             sites: None,
         };
-        Ok(Run {
-            world,
+        let simulation = Simulation {
             programs: Programs::new(case.programs.iter(), cluster),
-            final_faults,
-            setup,
+            world,
             observer,
-            rest,
-            dishonest: Dishonest::new(case),
-            follower: case.follows.map(SealFollower::begin),
-            case,
-            trade,
-            time_limit_ms,
-            first_violation_ms: None,
-            peer_bytes: None,
             history,
             services,
             view,
-        })
+        };
+        let run = Run {
+            final_faults,
+            setup,
+            rest,
+            dishonest: Dishonest::new(case),
+            follower,
+            case,
+            trade,
+            awaited_checkers: &[],
+            time_limit_ms,
+            first_violation_ms: None,
+            is_cut_short: false,
+            is_at_rest: false,
+            peer_bytes: None,
+        };
+        Ok((run, simulation))
     }
 
-    /// Advances virtual time until the clients finish, the time limit passes or a violation ends the run.
-    fn step_until_done(&mut self, expected_checkers: &[Checker]) -> io::Result<()> {
-        let mut at_rest = false;
-        while !self.world.clients_done()
-            && self.world.now_ms() < self.world.quiet_from_ms() + self.time_limit_ms
-        {
-            self.world.step()?;
-            if self.peer_bytes.is_none() && self.world.now_ms() >= self.case.duration_ms {
-                self.peer_bytes = Some(self.world.net().bytes_of_port(PEER_PORT));
-            }
-
-            let has_leader = || self.view.lock().leader().is_some();
-            let failures = self.programs.step(&self.world, has_leader)?;
-            self.view.lock().violations.extend(failures);
-            if let Some(label) = self.final_faults.inject(&mut self.world) {
-                self.observer.watch.count(label, 1);
-            }
-
-            self.observer.look(&self.world);
-            if let Some(follower) = &mut self.follower {
-                follower.look(&self.world);
-            }
-            let found = self.dishonest.look(&self.world, &self.view.lock());
-            self.view.lock().violations.extend(found);
-
-            if self.world.now_ms().is_multiple_of(REST_INTERVAL_MS) {
-                self.rest
-                    .release_if(|goal| self.observer.has_reached(goal, &self.world, &self.setup.cluster));
-            }
-            if !at_rest && self.history.lock().phase == workload::AT_REST {
-                at_rest = true;
-                self.time_limit_ms += READ_STATE_MS;
-                // A snapshot needs a certificate.
-                if self.observer.has_sound_quorum() {
-                    self.observer
-                        .look_left_alone(&self.world, &self.setup.cluster.log);
-                }
-            }
-
-            if self.violation_ends_run(expected_checkers) {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    /// Runs a case whose leader forges the log to its end, without the final checks; see [`Dishonest`].
-    fn with_forged_log(mut self) -> io::Result<Report> {
+    /// Runs a case whose leader forges the log to its end. That breaks the assumptions of the usual checkers,
+    /// so it has a loop without them, and no final checks; see [`Dishonest`].
+    fn with_forged_log(mut self, mut simulation: Simulation) -> io::Result<Report> {
+        let Simulation {
+            programs,
+            world,
+            observer,
+            view,
+            ..
+        } = &mut simulation;
         let forgers = self.case.log_forgers();
         let mut violations = Vec::new();
         let mut have_disagreed = false;
-        while self.world.now_ms() < self.case.duration_ms {
-            self.world.step()?;
-            let has_leader = || self.view.lock().leader().is_some();
-            violations.extend(self.programs.step(&self.world, has_leader)?);
-            violations.extend(self.dishonest.look(&self.world, &self.view.lock()));
+        while world.now_ms() < self.case.duration_ms {
+            world.step()?;
+            let has_leader = || view.lock().leader().is_some();
+            violations.extend(programs.step(world, has_leader)?);
+            violations.extend(self.dishonest.look(world, &view.lock()));
 
             // Nodes that have diverged differ at every later entry too.
-            let disagreement = self.observer.look_at_forged_log(&self.world, &forgers);
+            let disagreement = observer.look_at_forged_log(world, &forgers);
             if !have_disagreed {
                 have_disagreed = disagreement.is_some();
                 violations.extend(disagreement);
             }
         }
 
-        let mut report = self.begin_report();
-        report.add_evidence(self.observer.evidence_of_forged_log(&forgers));
+        let mut report = self.begin_report(&mut simulation);
+        report.add_evidence(simulation.observer.evidence_of_forged_log(&forgers));
         report.violations = violations;
         Ok(report)
     }
 
     /// Records the time of the first violation, and returns whether the run must end now; see [`run`].
-    fn violation_ends_run(&mut self, expected_checkers: &[Checker]) -> bool {
-        if !self.observer.watch.is_broken() && self.view.lock().violations.is_empty() {
+    fn violation_ends_run(&mut self, simulation: &Simulation) -> bool {
+        let monitor = &simulation.observer.watch;
+        let view = simulation.view.lock();
+        if !monitor.is_broken() && view.violations.is_empty() {
             return false;
         }
-        let now_ms = self.world.now_ms();
+        let now_ms = simulation.world.now_ms();
         let first_ms = *self.first_violation_ms.get_or_insert(now_ms);
 
-        let any_expected = |violations: &[Violation]| {
-            violations
-                .iter()
-                .any(|violation| expected_checkers.contains(&violation.checker))
-        };
-        let detected =
-            any_expected(self.observer.watch.violations()) || any_expected(&self.view.lock().violations);
-        expected_checkers.is_empty() || detected || now_ms > first_ms + AFTER_VIOLATION_MS
+        let mut violations = monitor.violations().iter().chain(&view.violations);
+        let detected = violations.any(|violation| self.awaited_checkers.contains(&violation.checker));
+        self.awaited_checkers.is_empty() || detected || now_ms > first_ms + AFTER_VIOLATION_MS
     }
 
     /// Checks the disks and memory of the idle nodes, if the clients' final checks passed.
-    fn check_at_rest(&mut self) {
-        let has_passed = self.world.clients_done() && self.world.clients_failed().is_none();
-        if has_passed && !self.case.parties && self.observer.has_sound_quorum() {
-            self.observer.look_at_rest(&self.world, &self.setup.cluster);
+    fn check_at_rest(&self, simulation: &mut Simulation) {
+        let Simulation { world, observer, .. } = simulation;
+        let has_passed = world.clients_done() && world.clients_failed().is_none();
+        if has_passed && !self.case.parties && observer.has_sound_quorum() {
+            observer.look_at_rest(world, &self.setup.cluster);
         }
     }
 
-    /// Creates the report, with the violations found by sampling the nodes.
-    fn begin_report(&mut self) -> Report {
-        // The report must include the faults that were still waiting for their trigger.
-        self.world.miss_armed();
-        let mut report = Report::new(self.case.seed, &self.world);
-        report.add_programs(self.programs.finish(self.world.now_ms()));
-        report.deliveries = std::mem::take(&mut self.observer.deliveries);
+    /// Creates the report, with what only a scenario measures.
+    fn begin_report(&mut self, simulation: &mut Simulation) -> Report {
+        let mut report = simulation.begin_report(self.case.seed);
         report.drawn_settings = self.case.drawn_settings(&self.setup.cluster);
 
-        report.add_lasting(self.observer.lasting_periods());
+        report.add_lasting(simulation.observer.lasting_periods());
         self.dishonest.add_to(&mut report);
-        report.count("rules", self.view.lock().rules());
         if let Some(bytes) = self.peer_bytes {
             report.count(PEER_BYTES, bytes);
         }
@@ -350,68 +351,29 @@ impl<'a> Run<'a> {
                 report.checked(service.checker(), 0, "response(s)");
             }
         }
-
-        report.violations = std::mem::take(&mut self.view.lock().violations);
         report
     }
 
-    /// Checks that no peer sent the watched asset id in plain text.
-    fn check_encryption(&mut self) {
-        let segments = self.world.net().sightings();
-        let what = (segments > 0).then(|| {
-            format!(
-                "{segments} segments between peers had {} in plain text",
-                parties::WATCHED
-            )
-        });
-        self.observer
-            .watch
-            .complain(self.world.now_ms(), Checker::Encryption, what);
-
-        let searched = self.world.net().searched();
-        self.observer
-            .watch
-            .checked(Checker::Encryption, searched, "TLS segment(s) searched");
-    }
-
-    /// Counts the disk faults and corrupt ledgers that nodes detected.
-    fn count_coverage(&mut self) {
-        let monitor = &mut self.observer.watch;
-        let disk_stops = self.world.stops().iter().filter(|stop| stop.disk_fault).count();
-        monitor.count("a node stopped by a disk fault", disk_stops as u64);
-        let alarms = self.view.lock().noticed();
-        monitor.count("a wrong ledger noticed", alarms as u64);
-    }
-
-    /// Stops all processes, runs the checkers that need the whole log and history, fuzzes the ledger, and
-    /// completes the report.
-    fn conclude(self, report: &mut Report) {
-        let at_ms = self.world.now_ms();
-        let failure = self.world.clients_failed();
-        let done = self.world.clients_done();
+    /// Concludes the simulation, fuzzes the ledger, and completes the report.
+    fn conclude(self, simulation: Simulation, report: &mut Report) {
+        let Simulation { world, observer, .. } = &simulation;
+        let at_ms = world.now_ms();
+        let failure = world.clients_failed();
+        let done = world.clients_done();
         let is_complete = done && failure.is_none();
-        drop(self.world);
 
-        let mut history = self.history.lock();
-        history.began = timeline::started(&mut 0);
-        trace::enter(at_ms, Origin::World);
-
-        let mut observer = self.observer;
         // The final checks of several parties can't go on without certificates, but the others can.
         let must_finish =
             observer.has_sound_quorum() || (observer.has_sound_majority() && !self.case.parties);
         if observer.broken_links > 0 {
             report.count("a node named its broken link", observer.broken_links);
         }
-        observer
-            .watch
-            .set_services(std::mem::take(&mut *self.services.lock()));
 
         // Both the checkers and the fuzzer apply logs to the ledger. If one of them panics, the panic is
         // recorded as a violation and the other still runs.
-        let conclusion = catch_unwind(AssertUnwindSafe(|| {
-            observer.conclude(at_ms, &history, is_complete)
-        }));
+        let history = Arc::clone(&simulation.history);
+        let conclusion = simulation.conclude(is_complete);
+        let history = history.lock();
         let seed = self.case.seed;
         let fuzz_findings = if self.case.mix.generated_logs {
             catch_unwind(|| ledger_fuzz::check(seed)).unwrap_or_default()
@@ -419,7 +381,7 @@ impl<'a> Run<'a> {
             Vec::new()
         };
 
-        if !is_complete || conclusion.is_err() {
+        if !is_complete || conclusion.is_none() {
             report.end_early(&[Checker::Liveness]);
         }
         report.checked(
@@ -427,7 +389,7 @@ impl<'a> Run<'a> {
             history.operations.len() as u64,
             "write(s) and the final checks finished",
         );
-        if let Ok((conclusion, evidence)) = conclusion {
+        if let Some((conclusion, evidence)) = conclusion {
             report.add_evidence(evidence);
             report.violations.extend(conclusion.violations);
             report.reached = conclusion.reached;
@@ -458,6 +420,40 @@ impl<'a> Run<'a> {
     }
 }
 
+/// Checks that no peer sent the watched asset id in plain text.
+fn check_encryption(simulation: &mut Simulation) {
+    let world = &simulation.world;
+    let monitor = &mut simulation.observer.watch;
+
+    let segments = world.net().sightings();
+    let what = (segments > 0).then(|| {
+        format!(
+            "{segments} segments between peers had {} in plain text",
+            parties::WATCHED
+        )
+    });
+    monitor.complain(world.now_ms(), Checker::Encryption, what);
+    monitor.checked(
+        Checker::Encryption,
+        world.net().searched(),
+        "TLS segment(s) searched",
+    );
+}
+
+/// Counts the disk faults and corrupt ledgers that nodes detected.
+fn count_coverage(simulation: &mut Simulation) {
+    let monitor = &mut simulation.observer.watch;
+    let disk_stops = simulation
+        .world
+        .stops()
+        .iter()
+        .filter(|stop| stop.disk_fault)
+        .count();
+    monitor.count("a node stopped by a disk fault", disk_stops as u64);
+    let alarms = simulation.view.lock().noticed();
+    monitor.count("a wrong ledger noticed", alarms as u64);
+}
+
 /// Creates the observer, and tells it which nodes are dishonest.
 fn new_observer(case: &RunSpec, view: &Arc<Mutex<ClusterView>>, roster: &roster::Shared) -> Observer {
     let mut observer = Observer::of_case(case, view, roster);
@@ -483,11 +479,15 @@ fn workload_options(
     setup: &ClusterSetup,
     roster: roster::Shared,
 ) -> workload::Options {
-    let keeps_clocks = |(_, fault): &(u64, Fault)| !matches!(fault.effect(), Fault::Clock(..));
+    let keeps_clocks = |(_, step): &(u64, Step)| !matches!(step.effect(), Step::Inject(Fault::Clock { .. }));
     let idle =
         plan.steps.iter().all(keeps_clocks) && Rng::fork(case.seed, "idle").chance(PerMillion::percent(20));
-    let keeps_voters =
-        |(_, order): &(u64, Fault)| matches!(order.effect(), Fault::Snapshot(_) | Fault::Transfer(_));
+    let keeps_voters = |(_, order): &(u64, Step)| {
+        matches!(
+            order.effect(),
+            Step::Order(Order::Snapshot { .. } | Order::Transfer { .. })
+        )
+    };
     let survives_power_loss = plan.at_risk().is_empty() && case.nodes >= 3;
 
     workload::Options {

@@ -1,18 +1,15 @@
-//! Follows one seal through the nodes, by their debug events and their disks. It only watches, so the run
+//! Follows one seal through the nodes, by their [`SealEvent`]s and their disks. It only watches, so the run
 //! stays the same.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::fmt;
+use std::sync::Arc;
 
 use checkers::history::History;
 use checkers::wal::{self, Record, Tail};
-use tracing::field::{Field, Visit};
-use tracing::{Event, Level, Metadata, Subscriber};
-use tracing_subscriber::filter::Targets;
-use tracing_subscriber::layer::{Context, Layer};
-use tracing_subscriber::registry::LookupSpan;
+use parking_lot::Mutex;
+use server::base::seal_events::{SealEvent, SealObserver};
 
+use crate::env::clock::Time;
 use crate::env::host::Host;
 use crate::env::world::World;
 use crate::outcome::followed_seal::{Advance, FollowedSeal, Stage};
@@ -20,86 +17,41 @@ use crate::outcome::trade::first_blocks;
 use crate::scenario::SealChoice;
 use crate::scenario::trade::Trade;
 use crate::scenario::trade::requests::Request;
-use crate::support::trace::{self, Origin};
 
-// The modules that log a block's stages.
-const STATE_MACHINE: &str = "gridseal_server::state_machine";
-const BALANCING: &str = "gridseal_server::actors::balancing";
-const SIGNER: &str = "gridseal_server::actors::signer";
-
-thread_local! {
-    /// `None` unless a seal is being followed.
-    static LOGGED: RefCell<Option<Vec<Logged>>> = const { RefCell::new(None) };
+/// A node's event, and its virtual time.
+#[derive(Clone, Copy)]
+struct Reported {
+    at_ms: u64,
+    node: u64,
+    event: SealEvent,
 }
 
-/// A node's debug event about a block.
-struct Logged {
-    advance: Advance,
-    block: u64,
-    /// For a certificate: the entry that completed it.
-    by_entry: Option<u64>,
-}
-
-#[derive(Default)]
-struct Fields {
-    index: Option<u64>,
-    by_entry: Option<u64>,
-}
-
-impl Visit for Fields {
-    fn record_u64(&mut self, field: &Field, value: u64) {
-        match field.name() {
-            "index" => self.index = Some(value),
-            "by_entry" => self.by_entry = Some(value),
-            _ => {}
+impl Reported {
+    /// The stage of `block` that the node has reached, if the event concerns that block.
+    fn stage_of(&self, block: u64) -> Option<Stage> {
+        match self.event {
+            SealEvent::Sealed { block: own } => (own == block).then_some(Stage::Sealed),
+            SealEvent::Recomputed { block: own } => (own == block).then_some(Stage::Recomputed),
+            SealEvent::Signed { block: own } => (own == block).then_some(Stage::Signed),
+            // A later block's certificate covers this one too.
+            SealEvent::Certified { block: own, .. } => (own >= block).then_some(Stage::Certified),
         }
     }
-
-    fn record_debug(&mut self, _: &Field, _: &dyn fmt::Debug) {}
 }
 
-/// The stage that a debug event reports, by its module and the names of its fields.
-fn stage_of(metadata: &Metadata<'_>) -> Option<Stage> {
-    if *metadata.level() != Level::DEBUG {
-        return None;
+/// The events of all nodes, in the order in which they happened. Clones share them.
+#[derive(Clone, Default)]
+pub(super) struct SealEvents(Arc<Mutex<Vec<Reported>>>);
+
+impl SealEvents {
+    /// An observer that adds the events of one node.
+    pub(super) fn observer(&self, node: u64, time: Time) -> SealObserver {
+        let events = Arc::clone(&self.0);
+        SealObserver::new(move |event| {
+            let at_ms = time.now_ms();
+            events.lock().push(Reported { at_ms, node, event });
+        })
     }
-
-    let has_field = |name: &str| metadata.fields().field(name).is_some();
-    match metadata.target() {
-        STATE_MACHINE if has_field("envelopes") => Some(Stage::Sealed),
-        STATE_MACHINE if has_field("by_entry") => Some(Stage::Certified),
-        BALANCING if has_field("results") => Some(Stage::Recomputed),
-        SIGNER => Some(Stage::Signed),
-        _ => None,
-    }
-}
-
-struct Recorder;
-
-impl<S: Subscriber> Layer<S> for Recorder {
-    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        LOGGED.with_borrow_mut(|logged| {
-            let Some(logged) = logged else { return };
-            let (at_ms, Origin::Node(node)) = trace::current() else {
-                return;
-            };
-
-            let mut fields = Fields::default();
-            event.record(&mut fields);
-            if let Some((stage, block)) = stage_of(event.metadata()).zip(fields.index) {
-                logged.push(Logged {
-                    advance: Advance { at_ms, node, stage },
-                    block,
-                    by_entry: fields.by_entry,
-                });
-            }
-        });
-    }
-}
-
-pub(super) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
-    let targets = [STATE_MACHINE, BALANCING, SIGNER].map(|target| (target, Level::DEBUG));
-    Recorder.with_filter(Targets::new().with_targets(targets))
 }
 
 /// A log entry on a node's disk.
@@ -157,14 +109,16 @@ fn last_entry(host: &Host) -> u64 {
 /// Records the stages of every block, because only the end of the run tells which block has the seal.
 pub(super) struct SealFollower {
     choice: SealChoice,
+    /// The nodes must be started with these.
+    pub(super) events: SealEvents,
     disks: BTreeMap<u64, DiskWatch>,
 }
 
 impl SealFollower {
-    pub(super) fn begin(choice: SealChoice) -> Self {
-        LOGGED.set(Some(Vec::new()));
+    pub(super) fn new(choice: SealChoice) -> Self {
         SealFollower {
             choice,
+            events: SealEvents::default(),
             disks: BTreeMap::new(),
         }
     }
@@ -207,30 +161,31 @@ impl SealFollower {
             block,
             leader,
             requested_ms,
-            advances: self.advances(block, &LOGGED.take()?),
+            advances: self.advances(block),
             last_entry_at_restart: restarts.collect(),
         })
     }
 
     /// When each node first reached each stage of a block, in chronological order.
-    fn advances(&self, block: u64, logged: &[Logged]) -> Vec<Advance> {
-        // A later block's certificate covers this one too.
-        let is_about_block = |event: &&Logged| match event.advance.stage {
-            Stage::Certified => event.block >= block,
-            _ => event.block == block,
-        };
+    fn advances(&self, block: u64) -> Vec<Advance> {
         let mut first = BTreeMap::new();
         let mut certifying_entry = None;
-        for event in logged.iter().filter(is_about_block) {
-            let Advance { node, stage, .. } = event.advance;
-            // The signer skips a block that is certified already, and logs that with the same fields as a
-            // signature.
+        for reported in self.events.0.lock().iter() {
+            let Reported { at_ms, node, event } = *reported;
+            let Some(stage) = reported.stage_of(block) else {
+                continue;
+            };
+            // A restarted node may sign a block whose certificate it has had, which advances nothing.
             if stage == Stage::Signed && first.contains_key(&(node, Stage::Certified)) {
                 continue;
             }
 
-            first.entry((node, stage)).or_insert(event.advance);
-            certifying_entry = certifying_entry.or(event.by_entry);
+            first
+                .entry((node, stage))
+                .or_insert(Advance { at_ms, node, stage });
+            if let SealEvent::Certified { by_entry, .. } = event {
+                certifying_entry.get_or_insert(by_entry);
+            }
         }
 
         let mut advances = Vec::from_iter(first.into_values());
@@ -249,36 +204,59 @@ impl SealFollower {
     }
 }
 
-impl Drop for SealFollower {
-    fn drop(&mut self) {
-        LOGGED.set(None);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    /// The node and the stage of each advance of block 7.
+    fn stages(events: &[(u64, SealEvent)]) -> Vec<(u64, Stage)> {
+        let follower = SealFollower::new(SealChoice::FirstDelivery);
+        for &(node, event) in events {
+            follower.events.0.lock().push(Reported {
+                at_ms: 5,
+                node,
+                event,
+            });
+        }
+
+        let advances = follower.advances(7).into_iter();
+        advances.map(|advance| (advance.node, advance.stage)).collect()
+    }
+
     #[test]
     fn a_signer_that_comes_after_the_certificate_has_not_signed() {
-        let advances = [
-            (1, Stage::Signed),
-            (1, Stage::Certified),
-            (2, Stage::Certified),
-            (2, Stage::Signed),
-        ]
-        .map(|(node, stage)| Advance {
-            at_ms: 5,
-            node,
-            stage,
-        });
-        let logged = advances.map(|advance| Logged {
-            advance,
+        let signed = SealEvent::Signed { block: 7 };
+        let certified = SealEvent::Certified {
             block: 7,
-            by_entry: None,
-        });
+            by_entry: 9,
+        };
+        assert_eq!(
+            stages(&[(1, signed), (1, certified), (2, certified), (2, signed)]),
+            [(1, Stage::Signed), (1, Stage::Certified), (2, Stage::Certified)]
+        );
+    }
 
-        let follower = SealFollower::begin(SealChoice::FirstDelivery);
-        assert_eq!(follower.advances(7, &logged), advances[..3]);
+    #[test]
+    fn of_the_other_blocks_only_a_later_certificate_counts() {
+        let events = [
+            (1, SealEvent::Sealed { block: 7 }),
+            (1, SealEvent::Recomputed { block: 8 }),
+            (
+                1,
+                SealEvent::Certified {
+                    block: 6,
+                    by_entry: 9,
+                },
+            ),
+            (2, SealEvent::Signed { block: 8 }),
+            (
+                2,
+                SealEvent::Certified {
+                    block: 8,
+                    by_entry: 10,
+                },
+            ),
+        ];
+        assert_eq!(stages(&events), [(1, Stage::Sealed), (2, Stage::Certified)]);
     }
 }

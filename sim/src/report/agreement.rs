@@ -235,22 +235,22 @@ fn seals_made(events: &[&Event]) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::faults::Fault;
+    use crate::faults::Partition;
     use crate::report::test_events::newest_block;
 
     #[test]
     fn a_cut_off_node_lags_during_the_fault_and_agrees_after_it() {
         let n1 = Origin::Node(1);
         let n2 = Origin::Node(2);
-        let partition = Fault::Partition([2].into());
+        let partition = Partition::around(2);
         let events = [
             (0, n1, EventKind::Up),
             (0, n2, EventKind::Up),
             (5, n1, newest_block(3, 4)),
             (6, n2, newest_block(3, 0)),
-            (10, Origin::World, EventKind::Fault(partition.clone())),
+            (10, Origin::World, EventKind::Step(partition.clone().into())),
             (15, n1, newest_block(7, 2)),
-            (20, Origin::World, EventKind::Fault(partition.ends())),
+            (20, Origin::World, EventKind::Step(partition.ends())),
             (21, n1, newest_block(8, 1)),
             (25, n2, newest_block(8, 0)),
             (30, n1, newest_block(9, 1)),

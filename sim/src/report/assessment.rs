@@ -16,7 +16,7 @@ use super::waits::first_certified_ms;
 use crate::faults::moments::Moments;
 use crate::faults::timeline::EventKind;
 use crate::faults::timeline::program_report::ProgramReport;
-use crate::faults::{Fault, LEADER};
+use crate::faults::{Fault, Partition, Step, Target};
 use crate::outcome::Report;
 use crate::outcome::trade::corrections::Sealed;
 use crate::outcome::trade::{NO_BILLS, TradeResult};
@@ -70,40 +70,43 @@ pub(crate) struct Assessment<'a> {
 
 /// `deaf` and `mute` on the leader plan a link with every node, because any may lead. If all others were
 /// injected, the skipped one was no link.
-fn is_leaders_own_link(report: &Report, nodes: u64, due_ms: u64, skipped: &Fault) -> bool {
-    let is_alike = |fault: &Fault| {
+fn is_leaders_own_link(report: &Report, nodes: u64, due_ms: u64, skipped: &Step) -> bool {
+    let ends_of = |step: &Step| match step.effect() {
+        Step::Inject(Fault::Partition(Partition::OneWay { from, to })) => Some((from, to)),
+        _ => None,
+    };
+    let is_alike = |step: &Step| {
         matches!(
-            (skipped.effect(), fault.effect()),
-            (Fault::OneWay(LEADER, _), Fault::OneWay(LEADER, _))
-                | (Fault::OneWay(_, LEADER), Fault::OneWay(_, LEADER))
+            ends_of(skipped).zip(ends_of(step)),
+            Some(((Target::Leader, _), (Target::Leader, _)) | ((_, Target::Leader), (_, Target::Leader)))
         )
     };
 
     let events = report.timeline.events.iter();
     let events = events.filter(|event| event.at_ms == due_ms);
     let injected =
-        events.filter(|event| matches!(&event.what, EventKind::Resolved(fault, _) if is_alike(fault)));
+        events.filter(|event| matches!(&event.what, EventKind::Resolved(step, _) if is_alike(step)));
     let links = injected.count() as u64;
     links > 0 && links + 1 >= nodes
 }
 
 /// The faults and dishonest nodes that had no effect, in chronological order.
 fn missed(case: &RunSpec, report: &Report) -> Vec<Missed> {
-    let of_fault = |at_ms: u64, fault: &Fault, why: &'static str| Missed {
+    let of_fault = |at_ms: u64, step: &Step, why: &'static str| Missed {
         at_ms,
-        fault: fault.name(),
-        nodes: fault.nodes(),
+        fault: step.name(),
+        nodes: step.nodes(),
         why,
     };
     let mut missed = Vec::new();
-    for (due_ms, fault, why) in report.timeline.missed() {
-        if !is_leaders_own_link(report, case.nodes, due_ms, fault) {
-            missed.push(of_fault(due_ms, fault, why));
+    for (due_ms, step, why) in report.timeline.missed() {
+        if !is_leaders_own_link(report, case.nodes, due_ms, step) {
+            missed.push(of_fault(due_ms, step, why));
         }
     }
-    for (at_ms, fault) in &case.steps {
-        if *at_ms > report.end_ms() && !fault.is_ending() {
-            missed.push(of_fault(*at_ms, fault, "the run ended before it"));
+    for (at_ms, step) in &case.steps {
+        if *at_ms > report.end_ms() && !step.is_ending() {
+            missed.push(of_fault(*at_ms, step, "the run ended before it"));
         }
     }
 

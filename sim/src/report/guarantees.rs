@@ -93,7 +93,7 @@ impl<'a> Guarantees<'a> {
 
     fn had_unsupported_line(&self) -> bool {
         self.report.timeline.events.iter().any(|event| match &event.what {
-            EventKind::Fault(fault) => fault
+            EventKind::Step(step) => step
                 .line_value()
                 .is_some_and(|(property, value)| !property.is_supported(value)),
             _ => false,

@@ -26,7 +26,7 @@ impl Line {
     /// Describes an event. Returns `None` for the kinds that reports present otherwise.
     pub(crate) fn of(event: &Event) -> Option<Line> {
         let what = match &event.what {
-            EventKind::Fault(fault) => fault.to_string(),
+            EventKind::Step(step) => step.to_string(),
             EventKind::Aimed(node) | EventKind::Removes(node) | EventKind::Resolved(_, node) => {
                 format!("the leader is n{node}")
             }
@@ -127,10 +127,10 @@ impl<'a> Named<'a> {
     fn concern(&self, event: &Event) -> Option<Concern> {
         let is_own = matches!(event.who, Origin::Node(node) if self.includes(node));
         match &event.what {
-            EventKind::Fault(fault) => {
-                let nodes = fault.nodes();
+            EventKind::Step(step) => {
+                let nodes = step.nodes();
                 // A partition also affects the nodes on its other side.
-                let affects_all = nodes.is_empty() || fault.cuts();
+                let affects_all = nodes.is_empty() || step.cuts();
                 let affects_named = affects_all || nodes.iter().any(|node| self.includes(*node));
                 affects_named.then_some(Concern::Fault)
             }
@@ -170,7 +170,7 @@ pub(crate) fn events(timeline: &Timeline, violation: &Violation) -> Vec<Line> {
     let mut counts: BTreeMap<Concern, usize> = BTreeMap::new();
     for event in timeline.events.iter().rev() {
         // The steps that heal all faults are represented by the start of the final checks.
-        let heals_all = matches!(event.what, EventKind::Fault(_)) && Some(event.at_ms) == quiet_ms;
+        let heals_all = matches!(event.what, EventKind::Step(_)) && Some(event.at_ms) == quiet_ms;
         if event.at_ms > violation.at_ms || heals_all {
             continue;
         }
@@ -209,8 +209,8 @@ mod tests {
             (2, Origin::Clients, attempt("c1-70")),
             (3, Origin::Clients, sealed("roof", 5)),
             (4, Origin::Clients, sealed("roof", 6)),
-            (5, Origin::World, EventKind::Fault(Fault::crash(2, None))),
-            (6, Origin::World, EventKind::Fault(Fault::crash(3, None))),
+            (5, Origin::World, EventKind::Step(Fault::crash(2, None).into())),
+            (6, Origin::World, EventKind::Step(Fault::crash(3, None).into())),
             (7, Origin::Node(2), EventKind::Up),
             (8, Origin::Node(3), EventKind::Up),
             (10, Origin::Node(2), EventKind::Up),

@@ -2,8 +2,8 @@
 
 use serde::Deserialize;
 
-use crate::faults::syntax::{self, TimedFault};
-use crate::faults::{Fault, Plan, schedule};
+use crate::faults::syntax::{self, TimedStep};
+use crate::faults::{Fault, Order, Plan, Step, schedule};
 use crate::support::rng::Rng;
 
 /// How many plans are searched for a kind of fault. The rarest kind is in about one plan of thirty.
@@ -50,7 +50,7 @@ impl Drawn {
         *self != Drawn::Nothing
     }
 
-    pub(super) fn steps(&self, seed: u64, nodes: u64, end_ms: u64) -> Vec<(u64, Fault)> {
+    pub(super) fn steps(&self, seed: u64, nodes: u64, end_ms: u64) -> Vec<(u64, Step)> {
         match self {
             Drawn::Nothing => Vec::new(),
             Drawn::Anything => Plan::draw_with_operations(seed, nodes, end_ms).steps,
@@ -61,17 +61,15 @@ impl Drawn {
 
 /// Draws faults of each kind. A seed's own plan lacks most kinds, so each kind takes its faults from the first
 /// of a series of plans that has some. A kind's series doesn't depend on the other kinds.
-pub(crate) fn faults_of_kinds(kinds: &[String], seed: u64, nodes: u64, end_ms: u64) -> Vec<TimedFault> {
-    let mut faults: Vec<TimedFault> = Vec::new();
+pub(crate) fn faults_of_kinds(kinds: &[String], seed: u64, nodes: u64, end_ms: u64) -> Vec<TimedStep> {
+    let mut faults: Vec<TimedStep> = Vec::new();
     for kind in syntax::generated_names().filter(|name| kinds.iter().any(|kind| kind == name)) {
         // The quorum may not survive a second damaged node.
-        let damaged = faults.iter().find_map(|timed| timed.fault.risks());
-        let is_wanted = |timed: &TimedFault| {
-            let fault = &timed.fault;
-            let damages_another = damaged
-                .zip(fault.risks())
-                .is_some_and(|(first, own)| first != own);
-            fault.name() == kind && timed.at_ms < end_ms && stands_alone(fault, nodes) && !damages_another
+        let damaged = faults.iter().find_map(|timed| timed.step.risks());
+        let is_wanted = |timed: &TimedStep| {
+            let step = &timed.step;
+            let damages_another = damaged.zip(step.risks()).is_some_and(|(first, own)| first != own);
+            step.name() == kind && timed.at_ms < end_ms && stands_alone(step, nodes) && !damages_another
         };
 
         let rng = &mut Rng::fork(seed, &format!("faults of kind {kind}"));
@@ -89,25 +87,25 @@ pub(crate) fn faults_of_kinds(kinds: &[String], seed: u64, nodes: u64, end_ms: u
 }
 
 /// Whether a step makes sense without the others of its plan. Changes of the members depend on each other.
-fn stands_alone(fault: &Fault, founders: u64) -> bool {
-    let changes_members = match fault {
-        Fault::Transfer(_) | Fault::Snapshot(_) => false,
-        Fault::CrashAtChange => true,
+fn stands_alone(step: &Step, founders: u64) -> bool {
+    let changes_members = match step {
+        Step::Order(Order::Transfer { .. } | Order::Snapshot { .. }) => false,
+        Step::Inject(Fault::CrashAtChange) => true,
         other => other.is_order(),
     };
-    let names_joiner = fault.nodes().iter().any(|node| *node > founders);
-    !fault.is_ending() && !changes_members && !names_joiner
+    let names_joiner = step.nodes().iter().any(|node| *node > founders);
+    !step.is_ending() && !changes_members && !names_joiner
 }
 
 /// Refuses a kind that is not among the `drawn` faults, since the scenario wouldn't test what it says.
-pub(crate) fn check_kinds(kinds: &[String], drawn: &[TimedFault]) -> Result<(), String> {
+pub(crate) fn check_kinds(kinds: &[String], drawn: &[TimedStep]) -> Result<(), String> {
     for kind in kinds {
         if syntax::names().all(|name| name != kind) {
             return Err(format!(
                 "`drawn`: `{kind}` is not a fault; expected names such as partition, isolate-leader, kill, power-cut or pause"
             ));
         }
-        if drawn.iter().all(|timed| timed.fault.name() != kind) {
+        if drawn.iter().all(|timed| timed.step.name() != kind) {
             return Err(format!(
                 "the seed can't draw `{kind}` for this scenario; remove it from `drawn`, and list it under `fault`"
             ));
@@ -133,8 +131,8 @@ mod tests {
         for seed in 0..30 {
             case.seed = seed;
             let steps = case.plan().steps;
-            let faults = steps.iter().filter(|(_, fault)| !fault.is_ending());
-            let kinds = BTreeSet::from_iter(faults.map(|(_, fault)| fault.name()));
+            let faults = steps.iter().filter(|(_, step)| !step.is_ending());
+            let kinds = BTreeSet::from_iter(faults.map(|(_, step)| step.name()));
             assert_eq!(kinds, ["kill", "partition", "pause"].into(), "seed {seed}");
             plans.insert(format!("{steps:?}"));
         }
@@ -147,7 +145,7 @@ mod tests {
         for seed in 0..5 {
             let faults = faults_of_kinds(&kinds, seed, 3, 30_000);
             assert_eq!(check_kinds(&kinds, &faults), Ok(()));
-            let damaged = BTreeSet::from_iter(faults.iter().map(|timed| timed.fault.risks()));
+            let damaged = BTreeSet::from_iter(faults.iter().map(|timed| timed.step.risks()));
             assert_eq!(damaged.len(), 1, "{faults:?}");
         }
     }

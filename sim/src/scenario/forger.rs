@@ -3,7 +3,7 @@
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
 use super::RunSpec;
-use crate::faults::Fault;
+use crate::faults::{Ending, Fault, Order, Step};
 use crate::support::rng::{PerMillion, Rng};
 
 impl RunSpec {
@@ -28,10 +28,10 @@ impl RunSpec {
         for at_ms in [500, rng.within(5_000..=self.duration_ms)] {
             if at_ms + 1_100 < self.duration_ms {
                 self.steps.extend([
-                    (at_ms, Fault::Transfer(forger)),
-                    (at_ms + 400, Fault::crash(victim, None)),
-                    (at_ms + 600, Fault::Snapshot(forger)),
-                    (at_ms + 1_100, Fault::Start(victim)),
+                    (at_ms, Step::Order(Order::Transfer { node: forger })),
+                    (at_ms + 400, Step::Inject(Fault::crash(victim, None))),
+                    (at_ms + 600, Step::Order(Order::Snapshot { node: forger })),
+                    (at_ms + 1_100, Step::End(Ending::Start { node: victim })),
                 ]);
             }
         }

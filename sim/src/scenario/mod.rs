@@ -40,7 +40,7 @@ pub(crate) use self::program_spec::ProgramSpec;
 pub(crate) use self::read::UNTITLED;
 use crate::faults::moments::Moments;
 use crate::faults::timeline::{self, EventKind};
-use crate::faults::{Fault, Plan};
+use crate::faults::{Fault, Order, Plan, Step};
 use crate::scenario::settings::NodeSettings;
 use crate::scenario::timing::OwnTiming;
 use crate::scenario::trade::Trade;
@@ -78,7 +78,7 @@ pub struct RunSpec {
     /// The keys of the client operations to skip.
     pub(crate) mute: BTreeSet<String>,
     /// The faults, each with its time in virtual milliseconds, in chronological order.
-    pub steps: Vec<(u64, Fault)>,
+    pub steps: Vec<(u64, Step)>,
     /// The expectations, in addition to the implicit one that all guarantees hold.
     pub expect: Vec<Expect>,
     /// The rules version with which the cluster starts.
@@ -192,9 +192,9 @@ impl RunSpec {
             return corrupt;
         }
 
-        let removes_founder = |(_, order): &&(u64, Fault)| match order {
-            Fault::Remove(node) => *node <= nodes,
-            order => *order == Fault::RemoveLeader,
+        let removes_founder = |(_, order): &&(u64, Step)| match order {
+            Step::Order(Order::Remove { node }) => *node <= nodes,
+            order => *order == Step::Order(Order::RemoveLeader),
         };
         let removed = plan.orders().iter().filter(removes_founder).count() as u64;
         while corrupt.len() < Self::tolerated_faulty(nodes.saturating_sub(removed)) {
@@ -218,7 +218,7 @@ impl RunSpec {
         let mut steps = Plan::draw_with_operations(seed, nodes, duration_ms).steps;
         // Under TLS, a node whose key its peers don't know is cut off, which the liveness checkers don't
         // model.
-        steps.retain(|(_, fault)| !matches!(fault, Fault::RotateKey(_)));
+        steps.retain(|(_, step)| !matches!(step, Step::Order(Order::RotateKey { .. })));
 
         RunSpec {
             title: format!("seed {seed} with several parties"),
@@ -240,7 +240,7 @@ impl RunSpec {
     /// Whether the case describes links between sites, in which case its cluster runs with `network = "wan"`
     /// by default.
     pub(crate) fn is_wide_area(&self) -> bool {
-        let mut lines = self.steps.iter().filter_map(|(_, fault)| fault.line_value());
+        let mut lines = self.steps.iter().filter_map(|(_, step)| step.line_value());
         lines.any(|(property, _)| property.is_wide_area())
     }
 
@@ -259,7 +259,7 @@ impl RunSpec {
         let mut drawn = self.drawn.steps(self.seed, self.nodes, self.duration_ms);
         // The quorum may not survive a second node that is lost or can't sign.
         if !self.corrupt.is_empty() || !plan.at_risk().is_empty() {
-            drawn.retain(|(_, fault)| fault.risks().is_none());
+            drawn.retain(|(_, step)| step.risks().is_none());
         }
         plan.steps.extend(drawn);
 
@@ -284,8 +284,8 @@ impl RunSpec {
 
     /// The nodes with the fault `wrong`, and its time. They are also in `corrupt`.
     pub(crate) fn wrong_from_ms(&self) -> BTreeMap<u64, u64> {
-        let wrong = self.steps.iter().filter_map(|(at_ms, fault)| match fault {
-            Fault::Wrong(node) => Some((*node, *at_ms)),
+        let wrong = self.steps.iter().filter_map(|(at_ms, step)| match step {
+            Step::Inject(Fault::Wrong { node }) => Some((*node, *at_ms)),
             _ => None,
         });
         wrong.collect()

@@ -9,8 +9,8 @@ use toml::Spanned;
 
 use super::mistake::Mistake;
 use super::{Expect, RunSpec};
-use crate::faults::Fault;
-use crate::faults::syntax::{Step, TimedFault};
+use crate::faults::syntax::{TimedStep, WrittenStep};
+use crate::faults::{Fault, Step};
 
 const MAX_FOUNDERS: u64 = 9;
 
@@ -34,7 +34,7 @@ impl Nodes {
     /// `default` is the misbehaviour of an entry of `corrupt` without `what`.
     pub(crate) fn read(
         founders: u64,
-        faults: &[Spanned<Step>],
+        faults: &[Spanned<WrittenStep>],
         corrupt: &[Spanned<Corrupt>],
         default: Misbehaviour,
     ) -> Result<Self, Mistake> {
@@ -72,7 +72,7 @@ impl Nodes {
     }
 
     /// Parses a fault whose times are virtual.
-    pub(crate) fn read_step(&self, step: &Step) -> Result<Vec<TimedFault>, String> {
+    pub(crate) fn read_step(&self, step: &WrittenStep) -> Result<Vec<TimedStep>, String> {
         step.read(self.founders, &self.joiners)
     }
 
@@ -82,10 +82,12 @@ impl Nodes {
     }
 
     /// Adds the nodes that have the fault `wrong` to the dishonest ones.
-    pub(crate) fn add_wrong(&mut self, faults: &[TimedFault]) -> Result<(), String> {
+    pub(crate) fn add_wrong(&mut self, faults: &[TimedStep]) -> Result<(), String> {
         let founders = self.founders;
         for timed in faults {
-            let Fault::Wrong(node) = timed.fault else { continue };
+            let Step::Inject(Fault::Wrong { node }) = timed.step else {
+                continue;
+            };
             if node > founders || self.corrupt.contains_key(&node) {
                 return Err(format!(
                     "`wrong` names node {node}; expected one from 1 to {founders} that isn't `wrong` or in `corrupt` already"

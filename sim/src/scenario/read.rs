@@ -21,9 +21,9 @@ use super::trade::meter_list::MeterEntry;
 use super::trade::read::{ChangeEntry, Lists, MAX_DURATION_MS, PpaEntry, read_start};
 use super::trade::{FaultOnClock, Trade};
 use super::{Expect, Mix, ProgramSpec, RunSpec, parameters};
-use crate::faults::Fault;
 use crate::faults::duration::{DurationText, duration, read_duration};
-use crate::faults::syntax::{self, Step, TimedFault};
+use crate::faults::syntax::{self, TimedStep, WrittenStep};
+use crate::faults::{Fault, Step};
 
 /// The title of a scenario whose file gives none.
 pub(crate) const UNTITLED: &str = "Untitled scenario";
@@ -69,7 +69,7 @@ struct Raw {
     #[serde(default, rename = "program")]
     programs: Vec<Spanned<ProgramTable>>,
     #[serde(default, rename = "fault")]
-    faults: Vec<Spanned<Step>>,
+    faults: Vec<Spanned<WrittenStep>>,
     #[serde(default)]
     expect: Vec<Spanned<String>>,
     settings: Option<NodeSettings>,
@@ -92,7 +92,7 @@ struct Raw {
 /// The list `fault`, in virtual time.
 #[derive(Default)]
 struct Faults {
-    timed: Vec<TimedFault>,
+    timed: Vec<TimedStep>,
     on_clock: Vec<FaultOnClock>,
 }
 
@@ -406,7 +406,9 @@ impl Raw {
             let in_virtual_time = day::to_virtual_step(day, step).map_err(here)?;
             let timed = nodes.read_step(&in_virtual_time).map_err(here)?;
 
-            let has_wrong = timed.iter().any(|timed| matches!(timed.fault, Fault::Wrong(_)));
+            let has_wrong = timed
+                .iter()
+                .any(|timed| matches!(timed.step, Step::Inject(Fault::Wrong { .. })));
             if self.has_parties() && has_wrong {
                 let what = "`wrong` needs a development cluster; remove `parties`";
                 return Err(Mistake::at(entry, what));
@@ -510,7 +512,7 @@ fn too_late<T>(entry: &Spanned<T>, what: &str, duration_ms: u64) -> Mistake {
     Mistake::at(entry, format!("{what}; expected a time before `duration`, {end}"))
 }
 
-fn check_fault_times(name: &str, fault: &TimedFault, duration_ms: u64) -> Result<(), String> {
+fn check_fault_times(name: &str, fault: &TimedStep, duration_ms: u64) -> Result<(), String> {
     for (verb, at_ms) in [("begins", Some(fault.at_ms)), ("ends", fault.until_ms)] {
         if let Some(at_ms) = at_ms
             && at_ms > duration_ms
@@ -573,6 +575,7 @@ fn is_operation_key(key: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::faults::Partition;
 
     #[test]
     fn errors_give_the_file_the_line_and_the_expected_value() {
@@ -661,7 +664,7 @@ mod tests {
         let in_full = format!("title = '{UNTITLED}'\nrules = {NEWEST}\nsettings = 'default'\n{plain}");
         let case = RunSpec::parse("my.toml", plain).unwrap();
         assert_eq!(Ok(&case), RunSpec::parse("my.toml", &in_full).as_ref());
-        assert_eq!(case.steps, [(2_000, Fault::Partition([3].into()))]);
+        assert_eq!(case.steps, [(2_000, Step::from(Partition::around(3)))]);
         assert_eq!(RunSpec::parse("my.toml", &case.to_toml()), Ok(case));
     }
 

@@ -7,7 +7,7 @@ use checkers::consensus::situation::MAX_SYNC_MS;
 
 use super::RunSpec;
 use crate::faults::plan::{star, tunnel};
-use crate::faults::{Fault, LineProperty};
+use crate::faults::{Ending, Fault, LineProperty, Partition, Step};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The length of the phase: the longest time limit of a promise, and time for restarts and orders that were
@@ -52,12 +52,12 @@ impl RunSpec {
 
         first_steps.extend(self.draw_link_faults(rng, faulty));
         if faulty.is_some() && rng.chance(SMOOTHS) {
-            first_steps.push(Fault::Smooth);
+            first_steps.push(Step::End(Ending::Smooth));
         }
 
         // A heal would end the star, and a cut would void its promise.
         if star::draw(self.seed, self.nodes, from_ms).is_some() {
-            first_steps = vec![Fault::Smooth];
+            first_steps = vec![Step::End(Ending::Smooth)];
         }
 
         let position = self.steps.partition_point(|(at_ms, _)| *at_ms < from_ms);
@@ -72,28 +72,30 @@ impl RunSpec {
     /// longer, if it is of the `faulty` node or that is `None`.
     fn prolong_faults(&mut self, faulty: Option<u64>) {
         let from_ms = self.duration_ms;
-        for (at_ms, fault) in &mut self.steps {
+        for (at_ms, step) in &mut self.steps {
             if *at_ms >= from_ms {
                 *at_ms += STEADY_MS;
                 continue;
             }
 
-            let is_kept = faulty.is_none_or(|node| fault.nodes() == [node]);
-            let (Fault::Pause(_, length_ms) | Fault::UndiallableLeader(length_ms)) = fault else {
+            let is_kept = faulty.is_none_or(|node| step.nodes() == [node]);
+            let Step::Inject(Fault::Pause { lasts_ms, .. } | Fault::UndiallableLeader { lasts_ms }) = step
+            else {
                 continue;
             };
             // The generator ends a pause a millisecond early.
-            if is_kept && *at_ms + *length_ms + 1 >= from_ms {
-                *length_ms = from_ms + STEADY_MS - *at_ms;
+            if is_kept && *at_ms + *lasts_ms + 1 >= from_ms {
+                *lasts_ms = from_ms + STEADY_MS - *at_ms;
             }
         }
     }
 
     /// Cuts some links, or puts a minority behind a tunnel, or does neither.
-    fn draw_link_faults(&self, rng: &mut Rng, faulty: Option<u64>) -> Vec<Fault> {
+    fn draw_link_faults(&self, rng: &mut Rng, faulty: Option<u64>) -> Vec<Step> {
         if self.nodes >= 3 && rng.chance(CUTS_LINKS) {
-            let all = (1..=self.nodes).flat_map(|b| (1..b).map(move |a| Fault::Cut(a, b)));
-            let mut cuts = Vec::from_iter(all);
+            let all =
+                (1..=self.nodes).flat_map(|other| (1..other).map(move |node| Partition::Cut { node, other }));
+            let mut cuts = Vec::from_iter(all.map(Step::from));
             rng.shuffle(&mut cuts);
             cuts.truncate(rng.within(1..=self.nodes - 1) as usize);
             return cuts;
@@ -116,10 +118,10 @@ impl RunSpec {
         };
 
         let mut slow = BTreeSet::new();
-        for (at_ms, fault) in &self.steps {
-            match fault.effect() {
-                Fault::LateDisk(node, _) => slow.insert(*node),
-                Fault::SlowDisk(node, false) if *at_ms <= from_ms => slow.remove(node),
+        for (at_ms, step) in &self.steps {
+            match step.effect() {
+                Step::Inject(Fault::LateDisk { node, .. }) => slow.insert(node),
+                Step::End(Ending::QuickDisk { node }) if *at_ms <= from_ms => slow.remove(&node),
                 _ => continue,
             };
         }
@@ -128,9 +130,13 @@ impl RunSpec {
 
     /// A node that stays faulty anyway, or else one that loses large packets.
     fn lastingly_faulty_node(&self) -> Option<u64> {
-        let damaged = self.steps.iter().find_map(|(_, fault)| fault.damages());
-        let behind_mtu = self.steps.iter().find_map(|(_, fault)| match fault {
-            Fault::Line(node, LineProperty::Mtu, _) => Some(*node),
+        let damaged = self.steps.iter().find_map(|(_, step)| step.damages());
+        let behind_mtu = self.steps.iter().find_map(|(_, step)| match step {
+            Step::Inject(Fault::Line {
+                node,
+                property: LineProperty::Mtu,
+                ..
+            }) => Some(*node),
             _ => None,
         });
         damaged.or(self.corrupt.keys().next().copied()).or(behind_mtu)
@@ -138,34 +144,37 @@ impl RunSpec {
 
     /// The steps that leave only the faults of one node, and the disks that are not too slow for the promise
     /// of writes.
-    fn end_faults_except_of(&self, faulty: u64) -> Vec<Fault> {
+    fn end_faults_except_of(&self, faulty: u64) -> Vec<Step> {
         let end = self.steps.partition_point(|(at_ms, _)| *at_ms < self.duration_ms);
         let (during, at_end) = self.steps.split_at(end);
 
         let may_stay_slow = |node: u64| {
-            let since_quick = during.iter().rev().map(|(_, fault)| fault);
-            let mut since_quick = since_quick.take_while(|fault| **fault != Fault::SlowDisk(node, false));
-            !since_quick.any(|fault| match *fault {
-                Fault::LateDisk(slow, ms) => slow == node && ms > MAX_SYNC_MS,
-                Fault::HangDisk(hung) => hung == node,
+            let since_quick = during.iter().rev().map(|(_, step)| step);
+            let mut since_quick =
+                since_quick.take_while(|step| **step != Step::End(Ending::QuickDisk { node }));
+            !since_quick.any(|step| match *step {
+                Step::Inject(Fault::LateDisk { node: slow, sync_ms }) => {
+                    slow == node && sync_ms > MAX_SYNC_MS
+                }
+                Step::Inject(Fault::HangDisk { node: hung }) => hung == node,
                 _ => false,
             })
         };
 
-        let ends_now = |step: &&Fault| match step {
-            Fault::SlowDisk(node, false) => *node != faulty && !may_stay_slow(*node),
+        let ends_now = |step: &&Step| match step {
+            Step::End(Ending::QuickDisk { node }) => *node != faulty && !may_stay_slow(*node),
             // A node with a full disk would stop and start again and again, and each start is a change.
-            Fault::FullDisk(_, false) => true,
+            Step::End(Ending::FreeDisk { .. }) => true,
             // Healing has ended these.
-            Fault::Ends(_) => false,
+            Step::End(Ending::HealOne(_)) => false,
             _ => step.is_ending() && step.nodes() != [faulty],
         };
         let mut steps = Vec::from_iter(at_end.iter().map(|(_, step)| step).filter(ends_now).cloned());
 
         // A node with a damaged disk would keep restarting too, so it stays down.
-        let is_damaged = during.iter().any(|(_, fault)| fault.damages() == Some(faulty));
+        let is_damaged = during.iter().any(|(_, step)| step.damages() == Some(faulty));
         if is_damaged {
-            steps.push(Fault::crash(faulty, None));
+            steps.push(Step::Inject(Fault::crash(faulty, None)));
         }
         steps
     }
@@ -201,10 +210,12 @@ mod tests {
             );
             let added = steps.iter().filter(|(at_ms, _)| *at_ms == 30_000).count();
             assert_eq!(steps.len(), before.plan().steps.len() + added, "seed {seed}");
-            let is_cut = |(at_ms, fault): &(u64, Fault)| *at_ms == 30_000 && matches!(fault, Fault::Cut(..));
+            let is_cut = |(at_ms, step): &(u64, Step)| {
+                *at_ms == 30_000 && matches!(step, Step::Inject(Fault::Partition(Partition::Cut { .. })))
+            };
             with_cuts += usize::from(steps.iter().any(is_cut));
-            for (_, fault) in &steps {
-                if let Fault::TunnelMtu(site, _) = fault {
+            for (_, step) in &steps {
+                if let Step::Inject(Fault::TunnelMtu { side: site, .. }) = step {
                     assert!(
                         site.len() >= 2 && 2 * (site.len() as u64) < case.nodes,
                         "seed {seed}"
@@ -212,8 +223,8 @@ mod tests {
                     tunnels += 1;
                 }
             }
-            healed += usize::from(steps.contains(&(30_000, Fault::Heal)));
-            smooth += usize::from(steps.contains(&(30_000, Fault::Smooth)));
+            healed += usize::from(steps.contains(&(30_000, Step::End(Ending::Heal))));
+            smooth += usize::from(steps.contains(&(30_000, Step::End(Ending::Smooth))));
             assert_eq!(RunSpec::parse("case.toml", &case.to_toml()), Ok(case));
         }
         // At least a third of the seeds must test a lasting partial partition.
@@ -228,8 +239,14 @@ mod tests {
         for (recovers_ms, expected) in [(5_000, false), (5_001, true)] {
             let mut case = RunSpec {
                 steps: vec![
-                    (1_000, Fault::LateDisk(2, 700)),
-                    (recovers_ms, Fault::SlowDisk(2, false)),
+                    (
+                        1_000,
+                        Step::Inject(Fault::LateDisk {
+                            node: 2,
+                            sync_ms: 700,
+                        }),
+                    ),
+                    (recovers_ms, Step::End(Ending::QuickDisk { node: 2 })),
                 ],
                 ..RunSpec::default()
             };

@@ -10,7 +10,7 @@ use server::base::config::{Cluster, Timing};
 
 use super::RunSpec;
 use super::mistake::read_file;
-use crate::faults::{Fault, LineProperty};
+use crate::faults::{LineProperty, Step};
 
 /// The heartbeat interval and the longest election timeout of `network = "wan"`.
 const WIDE_AREA_HEARTBEAT_MS: u64 = 800;
@@ -128,7 +128,7 @@ impl RunSpec {
 
     /// The number of steps that make a line worse than the cluster's own timing supports.
     pub(crate) fn lines_beyond_timing(&self) -> u64 {
-        let is_beyond = |(_, fault): &&(u64, Fault)| match (fault.line_value(), &self.timing) {
+        let is_beyond = |(_, step): &&(u64, Step)| match (step.line_value(), &self.timing) {
             (Some((property, value)), Some(timing)) => !timing.supports(property, value),
             _ => false,
         };

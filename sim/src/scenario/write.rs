@@ -8,7 +8,7 @@ use server::byzantine::{ByzantineConfig, Misbehaviour};
 use super::{Drawn, RunSpec};
 use crate::faults::duration::duration;
 use crate::faults::schedule;
-use crate::faults::syntax::{self, TimedFault};
+use crate::faults::syntax::{self, TimedStep};
 
 impl RunSpec {
     /// Returns the case as the text of a TOML file that works anywhere on this machine.
@@ -44,15 +44,15 @@ impl RunSpec {
 
     /// Ends each fault with `for`, so that a reader can delete faults one by one. If that gave other steps, the
     /// run could differ, so the ending steps then stay entries of their own.
-    fn listed_faults(&self) -> Vec<TimedFault> {
+    fn listed_faults(&self) -> Vec<TimedStep> {
         let paired = schedule::faults(&self.steps);
         if syntax::steps(&paired) == self.steps {
             return paired;
         }
 
-        let single = self.steps.iter().map(|(at_ms, fault)| TimedFault {
+        let single = self.steps.iter().map(|(at_ms, step)| TimedStep {
             at_ms: *at_ms,
-            fault: fault.clone(),
+            step: step.clone(),
             until_ms: None,
         });
         single.collect()

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use crate::chaos::fault_class::FaultClass;
-use crate::faults::syntax::TimedFault;
-use crate::faults::{Fault, LEADER, LineProperty, LinkKind, Loss};
+use crate::faults::syntax::TimedStep;
+use crate::faults::{Fault, LineProperty, LinkKind, Loss, Partition, Step, Target};
 use crate::support::rng::{PerMillion, Rng};
 
 /// Draws faults of these classes, which all end by `end_ms`. Those that only the proxy can inject are aimed
@@ -16,7 +16,7 @@ pub(super) fn faults(
     end_ms: u64,
     classes: &[FaultClass],
     proxied: &[u64],
-) -> Vec<TimedFault> {
+) -> Vec<TimedStep> {
     let mut rng = Rng::fork(seed, "chaos");
     let mut draw = Draw {
         // Leave the clients a few seconds without faults to set up the community.
@@ -51,33 +51,33 @@ struct Draw<'a> {
     at_ms: u64,
     end_ms: u64,
     /// When each node's last fault of its process or disk ends.
-    busy_until_ms: BTreeMap<u64, u64>,
-    faults: Vec<TimedFault>,
+    busy_until_ms: BTreeMap<Target, u64>,
+    faults: Vec<TimedStep>,
 }
 
 impl Draw<'_> {
     fn add_of_class(&mut self, class: FaultClass) {
         match class {
             FaultClass::Kill => self.add_on_nodes(12, 0..=8_000, |node, _| Fault::crash(node, None)),
-            FaultClass::Stop => self.add_on_nodes(5, 50..=6_000, Fault::Pause),
+            FaultClass::Stop => {
+                self.add_on_nodes(5, 50..=6_000, |node, lasts_ms| Fault::Pause { node, lasts_ms })
+            }
             FaultClass::Powercut => {
                 self.add_on_nodes(25, 0..=5_000, |node, _| Fault::power_cut(node, Loss::Everything))
             }
             FaultClass::Fsync if self.chance(50) => {
-                self.add_on_nodes(0, 4_000..=4_000, |node, _| Fault::FailSync(node))
+                self.add_on_nodes(0, 4_000..=4_000, |node, _| Fault::FailSync { node })
             }
             FaultClass::Fsync => {
-                let by_ms = self.rng.within(20..=400);
-                self.add_on_nodes(0, 1_000..=6_000, |node, _| Fault::LateDisk(node, by_ms));
+                let sync_ms = self.rng.within(20..=400);
+                self.add_on_nodes(0, 1_000..=6_000, |node, _| Fault::LateDisk { node, sync_ms });
             }
-            FaultClass::Fulldisk => {
-                self.add_on_nodes(5, 2_000..=8_000, |node, _| Fault::FullDisk(node, true))
-            }
+            FaultClass::Fulldisk => self.add_on_nodes(5, 2_000..=8_000, |node, _| Fault::FullDisk { node }),
             FaultClass::Clock => {
                 let by_ms = *self.rng.pick(&[-3_600_000, -5_000, -300, 300, 5_000, 3_600_000]);
                 let lasts_ms = self.duration_ms(500..=10_000);
                 for node in self.targets(10, Vec::from_iter(1..=self.nodes)) {
-                    self.add(Fault::Clock(node, by_ms), lasts_ms);
+                    self.add(Fault::Clock { node, by_ms }, lasts_ms);
                 }
             }
             FaultClass::Proxy | FaultClass::Netns => {
@@ -94,10 +94,11 @@ impl Draw<'_> {
         &mut self,
         all_percent: u32,
         lasts_ms: RangeInclusive<u64>,
-        build: impl Fn(u64, u64) -> Fault,
+        build: impl Fn(Target, u64) -> Fault<Target>,
     ) {
         let lasts_ms = self.duration_ms(lasts_ms);
-        let free = (1..=self.nodes).filter(|node| self.busy_until_ms.get(node) < Some(&self.at_ms));
+        let free =
+            (1..=self.nodes).filter(|node| self.busy_until_ms.get(&Target::Node(*node)) < Some(&self.at_ms));
 
         for node in self.targets(all_percent, free.collect()) {
             self.busy_until_ms.insert(node, self.at_ms + lasts_ms);
@@ -106,64 +107,83 @@ impl Draw<'_> {
     }
 
     /// Draws all of the `candidates`, one of them, or the leader.
-    fn targets(&mut self, all_percent: u32, candidates: Vec<u64>) -> Vec<u64> {
+    fn targets(&mut self, all_percent: u32, candidates: Vec<u64>) -> Vec<Target> {
         if candidates.is_empty() || self.chance(all_percent) {
-            candidates
+            candidates.into_iter().map(Target::Node).collect()
         } else if self.chance(35) {
-            vec![LEADER]
+            vec![Target::Leader]
         } else {
-            vec![*self.rng.pick(&candidates)]
+            vec![Target::Node(*self.rng.pick(&candidates))]
         }
     }
 
-    fn add(&mut self, mut fault: Fault, lasts_ms: u64) {
-        let lasts_ms = fault.undone_by().map(|_| lasts_ms);
-        if fault.nodes().contains(&LEADER) {
-            fault = Fault::OnLeader(Box::new(fault), lasts_ms);
-        }
+    fn add(&mut self, fault: Fault<Target>, lasts_ms: u64) {
+        let step = Step::Inject(fault);
+        let lasts_ms = step.undone_by().map(|_| lasts_ms);
 
-        self.faults.push(TimedFault {
+        self.faults.push(TimedStep {
             at_ms: self.at_ms,
-            fault,
+            step: step.planned(lasts_ms),
             until_ms: lasts_ms.map(|ms| self.at_ms + ms),
         });
     }
 
-    fn network_fault(&mut self, class: FaultClass) -> Fault {
+    fn network_fault(&mut self, class: FaultClass) -> Fault<Target> {
         if class == FaultClass::Netns && self.chance(35) {
             let per_million = self.rng.within(5..=30) * 10_000;
-            return Fault::Line(self.node(), LineProperty::PacketLoss, per_million);
+            return Fault::Line {
+                node: self.node().into(),
+                property: LineProperty::PacketLoss,
+                value: per_million,
+            };
         }
         // A single node has no link, which the report then says.
         if self.nodes == 1 {
-            return Fault::Ring;
+            return Fault::Partition(Partition::Ring);
         }
         if class == FaultClass::Netns || self.chance(50) {
-            return self.partition();
+            return Fault::Partition(self.partition());
         }
 
-        let to = *self.rng.pick(self.proxied);
-        let from = self.node_except(to);
+        let receiver = *self.rng.pick(self.proxied);
+        let from = Target::Node(self.node_except(receiver));
+        let to = Target::Node(receiver);
         match self.rng.below(5) {
-            0 => Fault::Link(from, to, LinkKind::Delayed(self.rng.within(20..=800))),
-            1 => Fault::Line(from, LineProperty::Bandwidth, self.rng.within(16..=1_600) * 1_000),
-            2 => Fault::Refuse(from, to),
-            _ => Fault::Reset(from, to),
+            0 => Fault::Link {
+                from,
+                to,
+                kind: LinkKind::Delayed(self.rng.within(20..=800)),
+            },
+            1 => Fault::Line {
+                node: from,
+                property: LineProperty::Bandwidth,
+                value: self.rng.within(16..=1_600) * 1_000,
+            },
+            2 => Fault::Refuse { from, to },
+            _ => Fault::Reset {
+                node: from,
+                other: to,
+            },
         }
     }
 
-    fn partition(&mut self) -> Fault {
+    fn partition(&mut self) -> Partition<Target> {
         let node = self.node();
         match self.rng.below(5) {
-            0 => Fault::Partition([LEADER].into()),
-            1 => Fault::OneWay(node, self.node_except(node)),
-            2 if self.nodes > 3 => Fault::Ring,
-            3 if self.nodes > 2 => Fault::Bridge(node),
+            0 => Partition::around(Target::Leader),
+            1 => Partition::OneWay {
+                from: node.into(),
+                to: self.node_except(node).into(),
+            },
+            2 if self.nodes > 3 => Partition::Ring,
+            3 if self.nodes > 2 => Partition::Bridge { node: node.into() },
             _ => {
                 let mut all = Vec::from_iter(1..=self.nodes);
                 self.rng.shuffle(&mut all);
                 all.truncate(1 + self.rng.index(all.len() / 2));
-                Fault::Partition(all.into_iter().collect())
+                Partition::Split {
+                    side: all.into_iter().map(Target::Node).collect(),
+                }
             }
         }
     }
@@ -206,13 +226,16 @@ mod tests {
         for (class, words) in FaultClass::ALL.into_iter().zip(words) {
             let drawn = faults(1, 5, 600_000, &[class], &[2, 4]);
             assert_eq!(
-                BTreeSet::from_iter(drawn.iter().map(|timed| timed.fault.name())),
+                BTreeSet::from_iter(drawn.iter().map(|timed| timed.step.name())),
                 words.split(' ').collect()
             );
             assert!(drawn.len() > 250, "{class}: {}", drawn.len());
 
             for timed in drawn {
-                if let Fault::Link(_, to, _) | Fault::Refuse(_, to) | Fault::Reset(_, to) = timed.fault {
+                if let Step::Inject(
+                    Fault::Link { to, .. } | Fault::Refuse { to, .. } | Fault::Reset { other: to, .. },
+                ) = timed.step
+                {
                     assert!([2, 4].contains(&to));
                 }
             }
@@ -224,7 +247,7 @@ mod tests {
         for seed in 0..100 {
             let drawn = faults(seed, 3, 9_000, &[FaultClass::Kill, FaultClass::Clock], &[]);
             assert_eq!(
-                BTreeSet::from_iter(drawn.iter().map(|timed| timed.fault.name())),
+                BTreeSet::from_iter(drawn.iter().map(|timed| timed.step.name())),
                 ["clock-jump", "kill"].into()
             );
         }

@@ -10,8 +10,8 @@ use super::supported::conflict;
 use crate::chaos::disks;
 use crate::chaos::fsync_faults::Strace;
 use crate::chaos::layout::Layout;
-use crate::faults::Fault;
 use crate::faults::timeline::{self, EventKind};
+use crate::faults::{Ending, Fault, Step};
 
 /// How long `fail-sync` waits for a sync.
 const SYNC_WAIT_MS: u64 = 5_000;
@@ -26,7 +26,7 @@ const NO_SPACE_CODE: &str = "(os error 28)";
 const SLOW_SYNC_MS: u64 = 110;
 
 struct Active {
-    fault: Fault,
+    fault: Step,
     since_ms: u64,
     /// A `fail-sync` without it has taken effect, and its node must exit.
     strace: Option<Strace>,
@@ -50,26 +50,30 @@ impl DiskFaults {
         }
     }
 
-    pub(super) fn conflicts_with(&self, fault: &Fault) -> bool {
-        self.active.values().any(|active| conflict(&active.fault, fault))
+    pub(super) fn conflicts_with(&self, step: &Step) -> bool {
+        self.active.values().any(|active| conflict(&active.fault, step))
     }
 
     pub(super) fn has_fault(&self, node: u64) -> bool {
         self.active.contains_key(&node)
     }
 
-    pub(super) async fn begin(&mut self, fault: &Fault, node: u64, pid: Pid, now_ms: u64) -> io::Result<()> {
+    pub(super) async fn begin(&mut self, fault: &Step, node: u64, pid: Pid, now_ms: u64) -> io::Result<()> {
         // A process can have only one tracer.
         self.active.remove(&node);
 
         let strace = match *fault {
-            Fault::LateDisk(_, ms) => Some(Strace::slow(&self.layout, node, pid, ms, 1).await?),
-            Fault::SlowDisk(..) => Some(Strace::slow(&self.layout, node, pid, SLOW_SYNC_MS, 5).await?),
-            Fault::FailSync(_) => {
+            Step::Inject(Fault::LateDisk { sync_ms, .. }) => {
+                Some(Strace::slow(&self.layout, node, pid, sync_ms, 1).await?)
+            }
+            Step::Inject(Fault::SlowDisk { .. }) => {
+                Some(Strace::slow(&self.layout, node, pid, SLOW_SYNC_MS, 5).await?)
+            }
+            Step::Inject(Fault::FailSync { .. }) => {
                 self.count("syncs that should fail", 1);
                 Some(Strace::fail(&self.layout, node, pid).await?)
             }
-            Fault::FullDisk(..) => {
+            Step::Inject(Fault::FullDisk { .. }) => {
                 disks::fill(&self.layout, node)?;
                 self.lacks_space_until_ms.insert(node, u64::MAX);
                 None
@@ -89,14 +93,14 @@ impl DiskFaults {
     }
 
     /// Performs `quick-disk` or `free-disk`.
-    pub(super) fn end(&mut self, step: &Fault, node: u64, now_ms: u64) -> io::Result<Effect> {
+    pub(super) fn end(&mut self, step: &Step, node: u64, now_ms: u64) -> io::Result<Effect> {
         let end = self.active.get(&node).and_then(|active| active.fault.undone_by());
         if end.as_ref() != Some(step) {
             return Ok(Effect::Needless);
         }
 
         self.active.remove(&node);
-        if let Fault::FullDisk(..) = step {
+        if let Step::End(Ending::FreeDisk { .. }) = step {
             disks::free(&self.layout, node)?;
             self.lacks_space_until_ms.insert(node, now_ms + DISK_FULL_EXIT_MS);
         }
@@ -106,8 +110,8 @@ impl DiskFaults {
     /// A node whose sync has failed still gets its full time to exit.
     pub(super) fn end_all(&mut self, now_ms: u64) -> io::Result<()> {
         for node in self.layout.ids() {
-            self.end(&Fault::SlowDisk(node, false), node, now_ms)?;
-            self.end(&Fault::FullDisk(node, false), node, now_ms)?;
+            self.end(&Step::End(Ending::QuickDisk { node }), node, now_ms)?;
+            self.end(&Step::End(Ending::FreeDisk { node }), node, now_ms)?;
             self.conclude_sync_failure(node);
         }
         Ok(())
@@ -118,7 +122,7 @@ impl DiskFaults {
         let Some(active) = self
             .active
             .get_mut(&node)
-            .filter(|active| active.fault == Fault::FailSync(node))
+            .filter(|active| active.fault == Step::Inject(Fault::FailSync { node }))
         else {
             return false;
         };
@@ -132,7 +136,7 @@ impl DiskFaults {
         } else {
             timeline::note_of_cluster(EventKind::Missed {
                 due_ms: active.since_ms,
-                fault: Fault::FailSync(node),
+                step: Fault::FailSync { node }.into(),
                 why: "no sync followed",
             });
             self.active.remove(&node);

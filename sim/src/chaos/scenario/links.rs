@@ -8,7 +8,7 @@ use local_cluster::Proxy;
 use super::effect::Effect;
 use crate::chaos::netns::Namespaces;
 use crate::chaos::testbed::Testbed;
-use crate::faults::{Fault, LineProperty, LinkKind};
+use crate::faults::{Ending, Fault, LineProperty, LinkKind, Partition, Step};
 use crate::support::rng::Rng;
 
 /// The mean delay of a simulated `slow-link` without `by`.
@@ -45,49 +45,68 @@ impl Links {
         }
     }
 
-    pub(super) async fn apply(&mut self, step: &Fault) -> io::Result<Effect> {
-        match *step {
-            _ if self.bypasses_proxy(step) => {
-                return Ok(Effect::Missed("none of its links passes through the proxy"));
-            }
-            Fault::Heal => self.heal().await?,
-            Fault::Ends(ref cut) => return self.end(cut).await,
-            Fault::Reset(a, b) => self.reset(a, b),
-            Fault::Refuse(from, to) => {
+    pub(super) async fn apply(&mut self, step: &Step) -> io::Result<Effect> {
+        match step {
+            Step::Inject(fault) => self.inject(fault).await,
+            Step::End(ending) => self.undo(ending).await,
+            Step::Order(_) | Step::OnLeader { .. } => unreachable!("`Steps` handles `{}`", step.name()),
+        }
+    }
+
+    async fn inject(&mut self, fault: &Fault) -> io::Result<Effect> {
+        if self.bypasses_proxy(fault) {
+            return Ok(Effect::Missed("none of its links passes through the proxy"));
+        }
+
+        match *fault {
+            Fault::Partition(ref partition) => return self.cut(fault, partition).await,
+            Fault::Reset { node, other } => self.reset(node, other),
+            Fault::Refuse { from, to } => {
                 self.proxy.refuse(from, to, true);
                 self.reset(from, to);
-                self.cuts.push((step.clone(), Vec::new()));
+                self.cuts.push((fault.clone(), Vec::new()));
             }
-            Fault::Link(from, to, kind) => {
-                let ms = match kind {
-                    LinkKind::Delayed(ms) => ms,
-                    LinkKind::Slow => SLOW_LINK_MS,
-                    _ => 0,
-                };
-                self.delays_ms.insert((from, to), ms);
-                self.update_delays();
-            }
-            Fault::Line(node, property, value) => self.set_line(node, property, value).await?,
-            _ if step.is_ending() => return Ok(Effect::Needless),
-            _ if step.cuts() => return self.cut(step, step).await,
-            _ => unreachable!(
-                "`{}` has a mechanism, but no arm here or in `Processes::apply`",
-                step.name()
-            ),
+            Fault::Link {
+                from,
+                to,
+                kind: LinkKind::Delayed(ms),
+            } => self.set_delay(from, to, ms),
+            Fault::Link {
+                from,
+                to,
+                kind: LinkKind::Slow,
+            } => self.set_delay(from, to, SLOW_LINK_MS),
+            Fault::Line {
+                node,
+                property,
+                value,
+            } => self.set_line(node, property, value).await?,
+            _ => unreachable!("{fault:?} has a mechanism, but no arm here or in `Processes::apply`"),
         }
         Ok(Effect::Injected)
     }
 
-    fn bypasses_proxy(&self, step: &Fault) -> bool {
-        match step {
-            _ if step.is_ending() => false,
-            Fault::Refuse(_, to) => !self.proxied.contains(to),
-            Fault::Link(a, b, _) | Fault::Reset(a, b) => {
+    async fn undo(&mut self, ending: &Ending) -> io::Result<Effect> {
+        match *ending {
+            Ending::Heal => self.heal().await?,
+            Ending::HealOne(ref fault) => return self.end(fault).await,
+            Ending::GoodLink { from, to } => self.set_delay(from, to, 0),
+            Ending::RestoreLine { node, property } => self.set_line(node, property, 0).await?,
+            _ => return Ok(Effect::Needless),
+        }
+        Ok(Effect::Injected)
+    }
+
+    fn bypasses_proxy(&self, fault: &Fault) -> bool {
+        match fault {
+            Fault::Refuse { to, .. } => !self.proxied.contains(to),
+            Fault::Link { from: a, to: b, .. } | Fault::Reset { node: a, other: b } => {
                 !self.proxied.contains(a) && !self.proxied.contains(b)
             }
-            Fault::Line(_, LineProperty::RoundTrip | LineProperty::Bandwidth, _) => {
-                self.proxied.is_empty() || self.nodes.len() == 1
-            }
+            Fault::Line {
+                property: LineProperty::RoundTrip | LineProperty::Bandwidth,
+                ..
+            } => self.proxied.is_empty() || self.nodes.len() == 1,
             _ => false,
         }
     }
@@ -98,13 +117,10 @@ impl Links {
             .flat_map(|from| self.nodes.iter().map(|to| (*from, *to)))
     }
 
-    /// Blocks the links of `shape` until `fault` ends. A link may pass through the proxy or the bridge, so it
-    /// is cut in both.
-    pub(super) async fn cut(&mut self, fault: &Fault, shape: &Fault) -> io::Result<Effect> {
-        let blocked = Vec::from_iter(
-            self.directions()
-                .filter(|(from, to)| shape.blocks(&self.nodes, *from, *to)),
-        );
+    /// Blocks the links of a partition until `fault` ends. A link may pass through the proxy or the bridge, so
+    /// it is cut in both.
+    pub(super) async fn cut(&mut self, fault: &Fault, partition: &Partition) -> io::Result<Effect> {
+        let blocked = partition.links(&self.nodes);
         if blocked.is_empty() {
             return Ok(Effect::Missed("it cuts no link in this cluster"));
         }
@@ -114,7 +130,7 @@ impl Links {
 
         for &(from, to) in &blocked {
             self.proxy.cut(from, to);
-            if *shape == Fault::Shatter {
+            if partition.resets_connections() {
                 self.proxy.reset(from, to, 0);
             }
         }
@@ -133,7 +149,7 @@ impl Links {
         };
         let (_, blocked) = self.cuts.remove(position);
 
-        if let Fault::Refuse(from, to) = *fault {
+        if let Fault::Refuse { from, to } = *fault {
             self.proxy.refuse(from, to, false);
         }
         for &(from, to) in &blocked {
@@ -164,6 +180,11 @@ impl Links {
 
     fn reset(&mut self, a: u64, b: u64) {
         self.proxy.reset(a, b, self.rng.index(MAX_BYTES_BEFORE_RESET + 1));
+    }
+
+    fn set_delay(&mut self, from: u64, to: u64, ms: u64) {
+        self.delays_ms.insert((from, to), ms);
+        self.update_delays();
     }
 
     async fn set_line(&mut self, node: u64, property: LineProperty, value: u64) -> io::Result<()> {
@@ -204,7 +225,7 @@ impl Links {
         let is_refused = |from, to| {
             self.cuts
                 .iter()
-                .any(|(fault, _)| *fault == Fault::Refuse(from, to))
+                .any(|(fault, _)| *fault == Fault::Refuse { from, to })
         };
 
         let mut pairs = self.blocked();

@@ -18,8 +18,8 @@ use crate::chaos::disks;
 use crate::chaos::event_log::EventLog;
 use crate::chaos::layout::Layout;
 use crate::chaos::nodes::Nodes;
-use crate::faults::Fault;
 use crate::faults::timeline::{self, EventKind};
+use crate::faults::{Ending, Fault, Step};
 use crate::outcome::Report;
 use crate::scenario::RunSpec;
 use crate::support::rng::Rng;
@@ -101,31 +101,35 @@ impl Processes {
     }
 
     /// Performs a step, or returns `None` if it is one of the network.
-    pub(super) async fn apply(&mut self, step: &Fault, now_ms: u64) -> io::Result<Option<Effect>> {
+    pub(super) async fn apply(&mut self, step: &Step, now_ms: u64) -> io::Result<Option<Effect>> {
         let mut effect = Effect::Injected;
         match *step {
             _ if self.disk_faults.conflicts_with(step) => {
                 effect = Effect::Missed("the node's disk had another fault")
             }
             _ if is_of_disk(step) => effect = self.begin_disk_fault(step, now_ms).await?,
-            Fault::SlowDisk(node, _) | Fault::FullDisk(node, _) => {
+            Step::End(Ending::QuickDisk { node } | Ending::FreeDisk { node }) => {
                 effect = self.disk_faults.end(step, node, now_ms)?
             }
-            Fault::Restart(node) if !self.is_running(node) => effect = Effect::Missed("the node was down"),
-            Fault::Restart(node) => {
+            Step::Inject(Fault::Restart { node }) if !self.is_running(node) => {
+                effect = Effect::Missed("the node was down")
+            }
+            Step::Inject(Fault::Restart { node }) => {
                 // A second signal would cut the shutdown short.
                 if !self.restarting.contains_key(&node) {
                     self.nodes.signal(node, Signal::TERM);
                 }
                 self.restarting.entry(node).or_insert(now_ms + SHUTDOWN_MS);
             }
-            Fault::Crash { node, loss, .. } => self.take_down(node, loss.is_some()),
-            Fault::Start(node) if self.is_running(node) => effect = Effect::Needless,
-            Fault::Start(node) => self.start(node).await?,
-            Fault::Pause(node, ms) => self.pause(node, now_ms.saturating_add(ms)),
-            Fault::Clock(node, ms) => {
+            Step::Inject(Fault::Crash { node, loss, .. }) => self.take_down(node, loss.is_some()),
+            Step::End(Ending::Start { node }) if self.is_running(node) => effect = Effect::Needless,
+            Step::End(Ending::Start { node }) => self.start(node).await?,
+            Step::Inject(Fault::Pause { node, lasts_ms }) => {
+                self.pause(node, now_ms.saturating_add(lasts_ms))
+            }
+            Step::Inject(Fault::Clock { node, by_ms }) => {
                 let offset_ms = self.clock_offsets_ms.entry(node).or_default();
-                *offset_ms += ms;
+                *offset_ms += by_ms;
                 self.nodes.set_clock(node, *offset_ms)?;
             }
             _ => return Ok(None),
@@ -133,7 +137,7 @@ impl Processes {
         Ok(Some(effect))
     }
 
-    async fn begin_disk_fault(&mut self, fault: &Fault, now_ms: u64) -> io::Result<Effect> {
+    async fn begin_disk_fault(&mut self, fault: &Step, now_ms: u64) -> io::Result<Effect> {
         let node = fault.nodes()[0];
         let is_busy = self.is_stalled(node) || self.restarting.contains_key(&node);
         let pid = match self.nodes.pid(node) {
@@ -230,7 +234,7 @@ impl Processes {
                 && !self.disk_faults.has_fault(node)
             {
                 self.start(node).await?;
-                self.log.record(Fault::Start(node).to_string());
+                self.log.record(Ending::Start { node }.to_string());
             }
         }
         Ok(())

@@ -7,9 +7,9 @@ use super::effect::Effect;
 use super::links::Links;
 use super::processes::Processes;
 use crate::chaos::event_log::EventLog;
-use crate::faults::Fault;
 use crate::faults::in_force::InForce;
 use crate::faults::timeline::{self, EventKind, Topology};
+use crate::faults::{Ending, Fault, Order, Partition, Step};
 use crate::scenario::RunSpec;
 use crate::support::trace::Origin;
 
@@ -21,9 +21,9 @@ pub(super) struct Steps {
     nodes: u64,
     links: Links,
     log: EventLog,
-    planned: VecDeque<(u64, Fault)>,
+    planned: VecDeque<(u64, Step)>,
     /// The steps that name the leader, and wait until there is one.
-    waiting: Vec<Fault>,
+    waiting: Vec<Step>,
     in_force: InForce,
     end_ms: u64,
     has_ended: bool,
@@ -90,31 +90,31 @@ impl Steps {
         Ok(())
     }
 
-    async fn perform(&mut self, step: &Fault) -> io::Result<()> {
+    async fn perform(&mut self, step: &Step) -> io::Result<()> {
         if self.log.now_ms() > self.now_ms + MAX_LAG_MS {
             self.now_ms = self.log.now_ms();
         }
 
-        let Some(fault) = self.resolve(step) else {
+        let Some(resolved) = self.resolve(step) else {
             return Ok(());
         };
 
-        match self.apply(&fault).await? {
+        match self.apply(&resolved).await? {
             Effect::Injected => {
-                self.schedule_end(step, &fault);
-                self.log.record(fault.to_string());
-                self.note(EventKind::Fault(fault));
+                self.schedule_end(step, &resolved);
+                self.log.record(resolved.to_string());
+                self.note(EventKind::Step(resolved));
             }
             Effect::Needless => {}
-            Effect::Missed(why) => self.miss(&fault, why),
+            Effect::Missed(why) => self.miss(&resolved, why),
         }
         Ok(())
     }
 
     /// Puts the leader's id into a step that names it. Returns `None` if the step must wait, or has no
     /// target.
-    fn resolve(&mut self, step: &Fault) -> Option<Fault> {
-        let Fault::OnLeader(fault, _) = step else {
+    fn resolve(&mut self, step: &Step) -> Option<Step> {
+        let Step::OnLeader { step: aimed, .. } = step else {
             return Some(step.clone());
         };
         let Some(leader) = self.leader.filter(|leader| self.processes.is_running(*leader)) else {
@@ -122,9 +122,9 @@ impl Steps {
             return None;
         };
 
-        let resolved = match **fault {
-            Fault::IsolateLeader => Some(Fault::Partition([leader].into())),
-            _ => fault.with_leader(leader),
+        let resolved = match **aimed {
+            Step::Inject(Fault::IsolateLeader) => Some(Partition::around(leader).into()),
+            _ => aimed.with_leader(leader),
         };
         match resolved {
             Some(_) => self.note(EventKind::Resolved(step.clone(), leader)),
@@ -134,11 +134,11 @@ impl Steps {
     }
 
     /// A step that names the leader has no ending in the plan, which doesn't know the node.
-    fn schedule_end(&mut self, step: &Fault, resolved: &Fault) {
+    fn schedule_end(&mut self, step: &Step, resolved: &Step) {
         match (step, resolved) {
             // A clock that jumps without a duration stays shifted.
-            (Fault::OnLeader(_, None), Fault::Clock(..)) => {}
-            (Fault::OnLeader(_, lasts_ms), _) => {
+            (Step::OnLeader { lasts_ms: None, .. }, Step::Inject(Fault::Clock { .. })) => {}
+            (Step::OnLeader { lasts_ms, .. }, _) => {
                 let until_ms = lasts_ms.map_or(self.end_ms, |ms| self.now_ms + ms);
                 self.in_force.begin(resolved, Some(until_ms));
             }
@@ -146,29 +146,34 @@ impl Steps {
         }
     }
 
-    async fn apply(&mut self, step: &Fault) -> io::Result<Effect> {
+    async fn apply(&mut self, step: &Step) -> io::Result<Effect> {
         // A node that is both killed and paused returns when the last of these faults ends.
-        if let Fault::Start(node) = *step
+        if let Step::End(Ending::Start { node }) = *step
             && let Some(until_ms) = self.processes.paused_until_ms(node)
             && !self.processes.is_running(node)
         {
-            self.in_force.begin(&Fault::crash(node, None), Some(until_ms));
+            self.in_force
+                .begin(&Step::Inject(Fault::crash(node, None)), Some(until_ms));
             return Ok(Effect::Needless);
         }
 
         match *step {
-            Fault::IsolateLeader => {
+            Step::Inject(Fault::IsolateLeader) => {
                 let Some(leader) = self.leader else {
                     return Ok(Effect::Missed("there was no leader"));
                 };
                 self.note(EventKind::Aimed(leader));
-                self.links.cut(step, &Fault::Partition([leader].into())).await
+                self.links
+                    .cut(&Fault::IsolateLeader, &Partition::around(leader))
+                    .await
             }
-            Fault::Reset(a, b) if !self.processes.is_running(a) || !self.processes.is_running(b) => {
+            Step::Inject(Fault::Reset { node, other })
+                if !self.processes.is_running(node) || !self.processes.is_running(other) =>
+            {
                 Ok(Effect::Missed("the node was down"))
             }
             // The admin sends it, and reports if it fails.
-            Fault::Transfer(_) => Ok(Effect::Injected),
+            Step::Order(Order::Transfer { .. }) => Ok(Effect::Injected),
             _ => match self.processes.apply(step, self.now_ms).await? {
                 Some(effect) => Ok(effect),
                 None => self.links.apply(step).await,
@@ -184,9 +189,9 @@ impl Steps {
 
         // A clock jump is ended by the opposite jump, so none of them may be left out.
         let mut jumps = self.in_force.end_due(u64::MAX);
-        jumps.retain(|step| matches!(step, Fault::Clock(..)));
+        jumps.retain(|step| matches!(step, Step::Inject(Fault::Clock { .. })));
         for (_, step) in &self.planned {
-            if let Fault::Clock(..) = step {
+            if let Step::Inject(Fault::Clock { .. }) = step {
                 jumps.push(step.clone());
             } else if !step.is_ending() && !step.is_order() {
                 self.miss(step, "the faults ended before it");
@@ -225,10 +230,10 @@ impl Steps {
         self.recorded_cut_off = cut_off;
     }
 
-    fn miss(&self, step: &Fault, why: &'static str) {
+    fn miss(&self, step: &Step, why: &'static str) {
         self.note(EventKind::Missed {
             due_ms: self.now_ms,
-            fault: step.clone(),
+            step: step.clone(),
             why,
         });
     }

@@ -6,7 +6,7 @@ use checkers::Checker;
 use checkers::wording::list;
 
 use crate::faults::duration::duration;
-use crate::faults::{Fault, LineProperty, Loss, Mechanism};
+use crate::faults::{Fault, LineProperty, Loss, Mechanism, Step, Target};
 use crate::scenario::mix::Service;
 use crate::scenario::{Expect, RunSpec};
 use crate::support::program;
@@ -36,14 +36,14 @@ pub(in crate::chaos) fn check(case: &RunSpec) -> Result<(), String> {
 }
 
 /// Whether this is a fault of a node's disk.
-pub(super) fn is_of_disk(fault: &Fault) -> bool {
+pub(super) fn is_of_disk(fault: &Step) -> bool {
     matches!(fault.mechanism(), Mechanism::Sync | Mechanism::FullDisk)
 }
 
 /// Whether two faults can't be in force together. strace needs a running process, and an exit must have one
 /// known cause.
-pub(super) fn conflict(a: &Fault, b: &Fault) -> bool {
-    let is_of_node = |fault: &Fault| {
+pub(super) fn conflict(a: &Step, b: &Step) -> bool {
+    let is_of_node = |fault: &Step| {
         is_of_disk(fault) || matches!(fault.mechanism(), Mechanism::Signal | Mechanism::PowerCut)
     };
     let have_same_end = a.undone_by().is_some() && a.undone_by() == b.undone_by();
@@ -57,11 +57,11 @@ pub(super) fn conflict(a: &Fault, b: &Fault) -> bool {
 
 /// Finds the conflicts that are certain. Those that depend on who leads, or on how long a restart takes, show
 /// during the run.
-fn check_overlaps(steps: &[(u64, Fault)]) -> Result<(), String> {
-    let mut in_force: Vec<(u64, &Fault)> = Vec::new();
+fn check_overlaps(steps: &[(u64, Step)]) -> Result<(), String> {
+    let mut in_force: Vec<(u64, &Step)> = Vec::new();
     for (at_ms, step) in steps {
         in_force.retain(|(since_ms, fault)| match (fault, fault.undone_by()) {
-            (Fault::Pause(_, ms), _) => *at_ms <= since_ms.saturating_add(*ms),
+            (Step::Inject(Fault::Pause { lasts_ms, .. }), _) => *at_ms <= since_ms.saturating_add(*lasts_ms),
             (_, Some(end)) => end != *step,
             (_, None) => since_ms == at_ms,
         });
@@ -110,8 +110,8 @@ fn unsupported(case: &RunSpec) -> BTreeSet<String> {
         .filter(|service| !matches!(service, Service::Bills | Service::Events));
     found.extend(services.map(|service| format!("the service `{}`", service.name())));
 
-    let faults = case.steps.iter().map(|(_, fault)| fault.effect());
-    found.extend(faults.filter_map(unsupported_fault));
+    let steps = case.steps.iter().map(|(_, step)| step.effect());
+    found.extend(steps.filter_map(unsupported_step));
 
     for expect in &case.expect {
         if matches!(expect, Expect::Refuses(..)) || expect.broken() == Some(Checker::Forgery) {
@@ -121,20 +121,22 @@ fn unsupported(case: &RunSpec) -> BTreeSet<String> {
     found
 }
 
-fn unsupported_fault(fault: &Fault) -> Option<String> {
-    match *fault {
-        Fault::Line(_, LineProperty::PacketLoss, per_million) if per_million % 10_000 != 0 => {
-            Some("a `packet-loss` that isn't a whole percentage".to_owned())
-        }
-        Fault::Crash {
+fn unsupported_step(step: Step<Target>) -> Option<String> {
+    match step {
+        Step::Inject(Fault::Line {
+            property: LineProperty::PacketLoss,
+            value: per_million,
+            ..
+        }) if per_million % 10_000 != 0 => Some("a `packet-loss` that isn't a whole percentage".to_owned()),
+        Step::Inject(Fault::Crash {
             silent: true, loss, ..
-        } if loss != Some(Loss::Everything) => {
+        }) if loss != Some(Loss::Everything) => {
             Some("a `power-cut` that doesn't lose `everything`".to_owned())
         }
-        Fault::Clock(_, ms) if ms.unsigned_abs() > MAX_JUMP_MS => {
+        Step::Inject(Fault::Clock { by_ms, .. }) if by_ms.unsigned_abs() > MAX_JUMP_MS => {
             Some("a `clock-jump` by over ten years".to_owned())
         }
-        _ if fault.mechanism() == Mechanism::Unsupported => Some(format!("the fault `{}`", fault.name())),
+        _ if step.mechanism() == Mechanism::Unsupported => Some(format!("the fault `{}`", step.name())),
         _ => None,
     }
 }

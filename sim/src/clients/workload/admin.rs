@@ -19,8 +19,8 @@ use super::http::{Http, Response, envelope_body};
 use super::rest::{Goal, Rest};
 use super::{LIFETIME_MS, Options};
 use crate::env::clock::{EPOCH_MS, Time};
-use crate::faults::Fault;
 use crate::faults::timeline::{self, EventKind};
+use crate::faults::{Order, Step};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use checkers::history::History;
@@ -77,7 +77,7 @@ pub(crate) struct Admin {
     /// A second admin, who completes the majority in a jointly founded cluster.
     pub cosigner: Option<SigningKey>,
     /// The orders, each with its virtual time in milliseconds.
-    pub orders: Vec<(u64, Fault)>,
+    pub orders: Vec<(u64, Step)>,
     /// The workload's options, which include the cluster's id and membership.
     pub load: Arc<Options>,
     /// The history, in which counters and wrong responses are recorded.
@@ -134,28 +134,30 @@ impl Admin {
             // Other overdue orders go first: a snapshot waits for certificates, which may need the key or
             // voter that such an order adds.
             let now_ms = self.time.now_ms();
-            let is_snapshot = |order: &Fault| matches!(order.effect(), Fault::Snapshot(_));
+            let is_snapshot = |order: &Step| matches!(order.effect(), Step::Order(Order::Snapshot { .. }));
             let urgent = orders
                 .iter()
                 .position(|(due_ms, order)| *due_ms <= now_ms && !is_snapshot(order));
             let (due_ms, order) = orders.remove(urgent.unwrap_or(0));
             tokio::time::sleep(self.time.until(due_ms)).await;
 
-            let fault = self.resolve(order, &mut on_leader).await;
-            let result = match fault {
+            let step = self.resolve(order, &mut on_leader).await;
+            let result = match &step {
                 // Blocks may stay uncertified until the next seal, for example if their signers were a
                 // Byzantine node and two nodes whose keys were revoked.
-                Fault::Snapshot(_) if has_snapshot_failed && due_ms < now_ms => {
+                Step::Order(Order::Snapshot { .. }) if has_snapshot_failed && due_ms < now_ms => {
                     Err("it was skipped after an earlier snapshot had failed")
                 }
-                _ => self.execute(&fault, &mut renewed).await,
+                Step::Order(order) => self.execute(order, &mut renewed).await,
+                // The world reports an order that found no leader.
+                _ => Ok(()),
             };
-            if let Fault::Snapshot(_) = fault {
+            if let Step::Order(Order::Snapshot { .. }) = step {
                 has_snapshot_failed = result.is_err();
             }
 
             if let Err(why) = result {
-                timeline::note(EventKind::Missed { due_ms, fault, why });
+                timeline::note(EventKind::Missed { due_ms, step, why });
             }
             self.load.roster.lock().open -= 1;
         }
@@ -163,32 +165,30 @@ impl Admin {
     }
 
     /// Executes one order, or says why it had no effect. `renewed` counts each node's key rotations.
-    async fn execute(&mut self, order: &Fault, renewed: &mut BTreeMap<u64, u64>) -> Result<(), &'static str> {
+    async fn execute(&mut self, order: &Order, renewed: &mut BTreeMap<u64, u64>) -> Result<(), &'static str> {
         let is_accepted = match *order {
-            Fault::Join(node) => self.join(node).await,
-            Fault::Promote(node) => {
+            Order::Join { node } => self.join(node).await,
+            Order::Promote { node } => {
                 let action = Action::PromoteNode { node };
                 self.submit(action, "a learner was promoted").await
             }
-            Fault::Remove(node) => self.remove(node, "a node was removed").await,
-            Fault::RemoveLeader => {
+            Order::Remove { node } => self.remove(node, "a node was removed").await,
+            Order::RemoveLeader => {
                 let leader = self.leader().await;
                 timeline::note(EventKind::Removes(leader));
                 self.remove(leader, "the leader was removed").await
             }
-            Fault::RotateKey(node) => {
+            Order::RotateKey { node } => {
                 let times = renewed.entry(node).or_insert(0);
                 *times += 1;
                 let action = new_key(node, &node_key(self.load.seed, node, *times));
                 self.submit(action, "a key was replaced").await
             }
-            Fault::Transfer(to) => return self.transfer(to).await,
-            Fault::Snapshot(node) => {
+            Order::Transfer { node: to } => return self.transfer(to).await,
+            Order::Snapshot { node } => {
                 let confirmation = self.order_snapshot(node).await;
                 return confirmation.map(drop).ok_or("the node did not confirm it");
             }
-            // The other faults are not admin orders, and the world reports an order that found no leader.
-            _ => return Ok(()),
         };
 
         if !is_accepted {
@@ -199,15 +199,15 @@ impl Admin {
 
     /// If an order names the leader, waits until the world has found one and inserts its id. `earlier`
     /// collects such orders. An order that finds no leader before the faults end is returned unchanged.
-    async fn resolve(&self, order: Fault, earlier: &mut Vec<Fault>) -> Fault {
-        let Fault::OnLeader(fault, _) = &order else {
+    async fn resolve(&self, order: Step, earlier: &mut Vec<Step>) -> Step {
+        let Step::OnLeader { step: aimed, .. } = &order else {
             return order;
         };
         let nth = earlier.iter().filter(|other| **other == order).count();
         earlier.push(order.clone());
 
         loop {
-            match timeline::resolved(&order, nth).and_then(|leader| fault.with_leader(leader)) {
+            match timeline::resolved(&order, nth).and_then(|leader| aimed.with_leader(leader)) {
                 Some(resolved) => return resolved,
                 None if self.time.now_ms() >= self.load.until_ms => return order,
                 None => tokio::time::sleep(Duration::from_millis(10)).await,

@@ -56,7 +56,7 @@ use self::stand_in::Activity;
 use self::test_writes::TestWrites;
 use crate::env::clock::Time;
 use crate::env::host::{Machine, Program};
-use crate::faults::{Fault, timeline};
+use crate::faults::{Order, Step, timeline};
 use crate::scenario::mix::{Mix, Operation};
 use crate::support::rng::Rng;
 
@@ -125,7 +125,7 @@ pub(crate) struct Options {
     /// clocks jump.
     pub idle: bool,
     /// The admin's orders, each with its virtual time in milliseconds. With `None`, the run has no admin.
-    pub orders: Option<Vec<(u64, Fault)>>,
+    pub orders: Option<Vec<(u64, Step)>>,
     /// The current membership.
     pub roster: roster::Shared,
 }
@@ -358,7 +358,7 @@ impl Workload {
         }
     }
 
-    fn admin(&self, name: &str, orders: Vec<(u64, Fault)>) -> Admin {
+    fn admin(&self, name: &str, orders: Vec<(u64, Step)>) -> Admin {
         Admin {
             rng: Rng::fork(self.load.seed, name),
             http: self.http(name),
@@ -376,7 +376,12 @@ impl Workload {
         let changes_voters = self.load.orders.iter().flatten().any(|(_, order)| {
             matches!(
                 order.effect(),
-                Fault::Promote(_) | Fault::Remove(_) | Fault::RemoveLeader | Fault::RotateKey(_)
+                Step::Order(
+                    Order::Promote { .. }
+                        | Order::Remove { .. }
+                        | Order::RemoveLeader
+                        | Order::RotateKey { .. }
+                )
             )
         });
         if changes_voters && self.load.mix.may_have_rules_4(self.settings.rules) {

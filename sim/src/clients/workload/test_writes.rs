@@ -148,7 +148,7 @@ fn has_disturbance(cursor: &mut usize) -> bool {
     timeline::read_new(cursor, |event| {
         found |= matches!(
             event.what,
-            EventKind::Fault(_)
+            EventKind::Step(_)
                 | EventKind::Up
                 | EventKind::Down
                 | EventKind::Stopped(_)

@@ -1,6 +1,5 @@
-//! Applies each kind of fault to the hosts, disks and network.
+//! Applies each kind of step to the hosts, disks and network.
 
-use std::collections::BTreeSet;
 use std::io;
 
 use bytes::Bytes;
@@ -8,13 +7,14 @@ use checkers::storage::retention;
 use checkers::wal::DiskView;
 
 use super::lasting::Stall;
-use super::{Corruption, World, both_ways};
+use super::{Corruption, World};
 use crate::env::disk::{Damage, DiskFaults, Loss, SimDisk};
 use crate::env::host::{Host, ip};
 use crate::env::network::Quality;
 use crate::faults::timeline::{self, EventKind};
 use crate::faults::{
-    BLINK_MS, Fault, FileKind, HANG_CUT_MS, LinkKind, STALLED_MS, STRAND_HEALS_MS, STRAND_MS,
+    BLINK_MS, Ending, Fault, FileKind, HANG_CUT_MS, LinkKind, Order, Partition, STALLED_MS, STRAND_HEALS_MS,
+    STRAND_MS, Step,
 };
 use crate::support::rng::PerMillion;
 use crate::support::trace::{self, Origin};
@@ -29,14 +29,17 @@ const PREFER_REFERENCED: PerMillion = PerMillion::percent(75);
 /// The probability that a write is misdirected under [`Fault::Misdirect`].
 const MISDIRECTED: PerMillion = PerMillion(2_000);
 
+/// The share of the syncs that are slow under [`Fault::SlowDisk`].
+const SLOW_SYNCS: PerMillion = PerMillion::percent(20);
+
 /// The maximum size of a segment's header and checkpoint, in bytes.
 const SEGMENT_START: u64 = 212;
 
 impl World {
-    /// Whether the fault would have no effect and so need not be recorded. For [`Fault::NewerBuild`] this
-    /// also sets the host's build.
-    fn is_no_op(&mut self, fault: &Fault) -> bool {
-        let node = fault.nodes().first().copied().unwrap_or_default();
+    /// Whether the step would have no effect and so need not be recorded. For a change of the build this also
+    /// sets the host's build.
+    fn is_no_op(&mut self, step: &Step) -> bool {
+        let node = step.nodes().first().copied().unwrap_or_default();
         let running = self.node(node).is_some_and(|host| host.is_running());
         let disk = self
             .node(node)
@@ -44,16 +47,21 @@ impl World {
             .unwrap_or_default();
         let is_hung = self.node(node).is_some_and(|host| host.disk().is_hung());
 
-        match fault {
-            Fault::Start(_) => running || self.node(node).is_none(),
-            Fault::Crash { .. } | Fault::Restart(_) | Fault::ZeroLogEnd(_) => !running,
-            Fault::Pause(..) => !self.node(node).is_some_and(|host| host.has_started()),
-            Fault::SlowNode(_, false) => !self.slow.contains(&node),
-            Fault::FullDisk(_, false) => disk.capacity.is_none(),
-            Fault::SlowDisk(_, false) => disk.slow_sync == PerMillion::NEVER && !is_hung,
-            Fault::DamageArchive(_) => self.damageable(node).is_empty(),
-            Fault::NewerBuild(_, newer) => !self.node(node).is_some_and(|host| host.set_newer(*newer)),
-            Fault::Ends(cut) => self.cuts.iter().all(|(other, _)| *other != **cut),
+        match step {
+            Step::Inject(Fault::Crash { .. } | Fault::Restart { .. } | Fault::ZeroLogEnd { .. }) => !running,
+            Step::Inject(Fault::Pause { .. }) => !self.node(node).is_some_and(|host| host.has_started()),
+            Step::Inject(Fault::DamageArchive { .. }) => self.damageable(node).is_empty(),
+            Step::Inject(Fault::NewerBuild { .. }) => {
+                !self.node(node).is_some_and(|host| host.set_newer(true))
+            }
+            Step::End(Ending::CurrentBuild { .. }) => {
+                !self.node(node).is_some_and(|host| host.set_newer(false))
+            }
+            Step::End(Ending::Start { .. }) => running || self.node(node).is_none(),
+            Step::End(Ending::QuickNode { .. }) => !self.slow.contains(&node),
+            Step::End(Ending::FreeDisk { .. }) => disk.capacity.is_none(),
+            Step::End(Ending::QuickDisk { .. }) => disk.slow_sync == PerMillion::NEVER && !is_hung,
+            Step::End(Ending::HealOne(fault)) => self.cuts.iter().all(|(other, _)| other != fault),
             _ => false,
         }
     }
@@ -65,47 +73,50 @@ impl World {
             .is_some_and(|host| host.disk().files().into_iter().filter(is_draft).count() > 2)
     }
 
-    /// Injects a fault, unless it would have no effect.
-    pub(super) fn inject(&mut self, fault: &Fault) -> io::Result<()> {
-        if let Fault::OnLeader(_, lasts_ms) = fault {
-            return self.inject_on_leader(fault, *lasts_ms);
+    /// Performs a step, unless it would have no effect.
+    pub(super) fn perform(&mut self, step: &Step) -> io::Result<()> {
+        if let Step::OnLeader { lasts_ms, .. } = step {
+            return self.perform_on_leader(step, *lasts_ms);
         }
 
         let now = self.time.now_ms();
-        if self.crash_stopped_host(fault) {
+        if self.crash_stopped_host(step) {
             return Ok(());
         }
-        if let Fault::Start(node) = fault
+        if let Step::End(Ending::Start { node }) = step
             && self.postpones_start(*node)
         {
             return Ok(());
         }
-        if self.is_no_op(fault) {
-            self.miss_skipped(fault);
+        if self.is_no_op(step) {
+            self.miss_skipped(step);
             return Ok(());
         }
 
-        // Record the fault first, so that the trace shows it before its effects.
-        self.record(fault.to_string());
-        timeline::note(EventKind::Fault(fault.clone()));
-        self.track(fault);
-        self.damaged_nodes.extend(fault.damages());
+        // Record the step first, so that the trace shows it before its effects.
+        self.record(step.to_string());
+        timeline::note(EventKind::Step(step.clone()));
+        self.damaged_nodes.extend(step.damages());
 
-        if let Fault::Crash { node, .. } | Fault::EmptyDisk(node) | Fault::WrongDisk(node, _) = fault {
-            // Cancel a pending restart: the node stays down until it is started explicitly.
-            self.shutting_down.remove(node);
+        match step {
+            Step::Inject(fault) => {
+                self.track(fault);
+                self.inject(fault)?;
+            }
+            Step::End(ending) => self.end(ending)?,
+            Step::Order(order) => self.prepare_for(order)?,
+            Step::OnLeader { .. } => unreachable!("the leader is resolved above"),
         }
-        self.apply(fault)?;
 
-        // The fault may have run a node's code, and the next lines of the trace are the world's again.
+        // The step may have run a node's code, and the next lines of the trace are the world's again.
         trace::enter(now, Origin::World);
         Ok(())
     }
 
     /// Applies a crash to a host whose process is already dead. Returns `false`, and does nothing, for any
-    /// other fault or host.
-    fn crash_stopped_host(&mut self, fault: &Fault) -> bool {
-        let Fault::Crash { node, silent, loss } = fault else {
+    /// other step or host.
+    fn crash_stopped_host(&mut self, step: &Step) -> bool {
+        let Step::Inject(Fault::Crash { node, silent, loss }) = step else {
             return false;
         };
         let Some(host) = self.node(*node) else {
@@ -124,24 +135,140 @@ impl World {
         }
         self.shutting_down.remove(node);
 
-        self.record(format!("while no process is running: {fault}"));
-        timeline::note(EventKind::Fault(fault.clone()));
+        self.record(format!("while no process is running: {step}"));
+        timeline::note(EventKind::Step(step.clone()));
         true
     }
 
     /// The match has no wildcard, so that a new fault doesn't compile until it has an effect.
     #[deny(clippy::wildcard_enum_match_arm)]
-    fn apply(&mut self, fault: &Fault) -> io::Result<()> {
-        match fault {
+    fn inject(&mut self, fault: &Fault) -> io::Result<()> {
+        if let Fault::Crash { node, .. } | Fault::EmptyDisk { node } | Fault::WrongDisk { node, .. } = fault {
+            // Cancel a pending restart: the node stays down until it is started explicitly.
+            self.shutting_down.remove(node);
+        }
+
+        match *fault {
             // The network.
-            Fault::Partition(side) => self.cut_off(fault, side),
-            Fault::OneWay(from, to) => self.cut(fault, [(ip(*from), ip(*to))]),
-            Fault::Cut(a, b) => self.cut(fault, both_ways((ip(*a), ip(*b)))),
+            Fault::Partition(ref partition) => self.partition(fault, partition),
+            Fault::Undiallable { .. } => {
+                self.cut(fault, []);
+                self.update_undiallable();
+            }
+            Fault::NoCallBacks { .. } => {
+                self.cut(fault, []);
+                self.update_call_backs();
+            }
+            Fault::Refuse { from, to } => {
+                self.cut(fault, []);
+                self.update_refusals();
+                self.net.reset(ip(from), ip(to));
+            }
+            Fault::TunnelMtu { .. } => {
+                self.cut(fault, []);
+                self.update_tunnels();
+            }
+            Fault::Line {
+                node,
+                property,
+                value,
+            } => self.net.set_line(ip(node), self.ips(|_| true), property, value),
+            Fault::Reset { node, other } => self.net.reset(ip(node), ip(other)),
+            Fault::Lose { node, other } => self.net.lose(ip(node), ip(other)),
+            Fault::Link { from, to, kind } => self.net.set_quality(ip(from), ip(to), quality(kind)),
+
+            // Combined faults that are aimed at the current leader.
             Fault::IsolateLeader => self.cut_off_leader(fault),
-            Fault::Ring => self.cut_links(fault),
-            Fault::Shatter => self.shatter(fault),
-            Fault::Bridge(node) => self.bridge(fault, *node),
-            Fault::Heal => {
+            Fault::UndiallableLeader { lasts_ms } => {
+                if let Some(node) = (self.leader)() {
+                    let lasts = self.now_ms()..self.end_after(lasts_ms);
+                    self.parts.push((lasts, Fault::Undiallable { node }));
+                }
+            }
+            Fault::BlinkLeader { lasts_ms } => self.blink_leader(lasts_ms),
+            Fault::HangLeader { lasts_ms } => self.hang_leader(lasts_ms),
+            Fault::StallFollowers { lasts_ms } => self.stall_followers(lasts_ms),
+            Fault::RestartFollower { lasts_ms } => self.restart_follower(lasts_ms),
+            Fault::StrandLeader { lasts_ms } => self.strand_leader(lasts_ms),
+            Fault::CornerLeader { lasts_ms } => self.corner_leader(lasts_ms),
+
+            // Processes and clocks.
+            Fault::CrashAtChange => self.pending_change_crashes += 1,
+            Fault::Crash { node, silent, loss } => {
+                if loss.is_some() && self.is_writing_batch(node) {
+                    self.cut_short.push(super::AMID_BATCH.into());
+                }
+                self.on(node, |host| host.crash(silent, loss));
+            }
+            Fault::Pause { node, lasts_ms } => self.pause(lasts_ms, |id| id == node),
+            Fault::Restart { node } => self.restart(node),
+            Fault::Wrong { node } if self.node(node).is_some_and(|host| host.is_running()) => {
+                self.restart(node)
+            }
+            // A node that is down computes wrongly once it starts.
+            Fault::Wrong { .. } => {}
+            Fault::NewerBuild { node } => self.change_build(node)?,
+            Fault::SlowNode { node } => {
+                self.slow.insert(node);
+            }
+            Fault::Clock { node, by_ms } => self.on(node, |host| host.clock().jump(by_ms)),
+
+            // Disks and files.
+            Fault::FailSync { node } => self.on(node, |host| host.disk().fail_next_sync()),
+            Fault::FailFileSync { node } => self.on(node, |host| host.disk().fail_next_sync_beside("log")),
+            Fault::FailDirSync { node, file } => {
+                self.on(node, |host| host.disk().fail_next_dir_sync(file.dir()))
+            }
+            Fault::HangDisk { node } => self.on(node, |host| host.disk().set_hung(true)),
+            Fault::ZeroLogEnd { node } => {
+                self.logs_to_zero.insert(node);
+                self.restart(node);
+            }
+            Fault::CrashAtFile { node } => self.on(node, |host| host.disk().set_trap("log")),
+            Fault::CrashAtFileKind { node, file } => {
+                self.on(node, |host| {
+                    host.disk().set_trap_in(file.dir(), file == FileKind::Log)
+                });
+            }
+            Fault::SlowDisk { node } => self.set_slow_syncs(node, SLOW_SYNCS),
+            Fault::LateDisk { node, sync_ms } => self.on_disk(node, |faults| {
+                faults.slow_sync = PerMillion::ALWAYS;
+                faults.slow_sync_ms = sync_ms / 2..=sync_ms;
+            }),
+            Fault::FullDisk { node } => self.on(node, |host| {
+                let used = host.disk().files().iter().map(|(_, len)| len).sum();
+                host.disk().change(|faults| faults.capacity = Some(used));
+            }),
+            Fault::Misdirect { node } => self.on_disk(node, |faults| faults.misdirected = MISDIRECTED),
+            Fault::Rot { node } => self.damage(node, |disk, path, offset| {
+                disk.rot(path, offset, u8::try_from(offset % 8).unwrap_or(0));
+            }),
+            Fault::Latent { node } => self.damage(node, |disk, path, offset| {
+                disk.spoil(path, offset);
+            }),
+            Fault::LoseFile { node, file } => self.lose_file(fault, node, file, |_| Damage::Lose),
+            Fault::ShortenFile { node, file } => self.lose_file(fault, node, file, |at| Damage::Cut { at }),
+            Fault::DamageArchive { node } => self.damage_archive(node),
+            Fault::EmptyDisk { node } => self.on(node, |host| {
+                host.crash(false, None);
+                host.disk().wipe();
+            }),
+            Fault::WrongDisk { node, other } => {
+                if let Some(other) = self.node(other).map(|host| host.disk().clone()) {
+                    self.on(node, |host| {
+                        host.crash(false, None);
+                        host.disk().copy_of(&other);
+                    });
+                }
+            }
+        }
+        Ok(())
+    }
+
+    #[deny(clippy::wildcard_enum_match_arm)]
+    fn end(&mut self, ending: &Ending) -> io::Result<()> {
+        match *ending {
+            Ending::Heal => {
                 self.cuts.clear();
                 self.update_undiallable();
                 self.update_call_backs();
@@ -149,132 +276,45 @@ impl World {
                 self.update_tunnels();
                 self.net.heal(|_, _| true);
             }
-            Fault::Smooth => self.smooth(),
-            Fault::Ends(cut) => self.end_cut(cut),
-            Fault::Undiallable(_) => {
-                self.cut(fault, []);
-                self.update_undiallable();
+            Ending::HealOne(ref fault) => self.end_cut(fault),
+            Ending::Smooth => self.smooth(),
+            Ending::GoodLink { from, to } => self.net.set_quality(ip(from), ip(to), Quality::default()),
+            Ending::RestoreLine { node, property } => {
+                self.net.set_line(ip(node), self.ips(|_| true), property, 0)
             }
-            Fault::NoCallBacks(_) => {
-                self.cut(fault, []);
-                self.update_call_backs();
+            Ending::Start { node } => self.start_process(node)?,
+            Ending::QuickNode { node } => {
+                self.slow.remove(&node);
             }
-            Fault::Refuse(from, to) => {
-                self.cut(fault, []);
-                self.update_refusals();
-                self.net.reset(ip(*from), ip(*to));
+            Ending::CurrentBuild { node } => self.change_build(node)?,
+            Ending::QuickDisk { node } => {
+                self.on(node, |host| host.disk().set_hung(false));
+                self.set_slow_syncs(node, PerMillion::NEVER);
             }
-            Fault::TunnelMtu(..) => {
-                self.cut(fault, []);
-                self.update_tunnels();
-            }
-            Fault::UndiallableLeader(ms) => {
-                if let Some(cut) = (self.leader)().map(Fault::Undiallable) {
-                    self.parts.push((self.now_ms()..self.end_after(*ms), cut));
-                }
-            }
-            Fault::Line(node, property, value) => {
-                self.net
-                    .set_line(ip(*node), self.ips(|_| true), *property, *value)
-            }
-            Fault::Reset(a, b) => self.net.reset(ip(*a), ip(*b)),
-            Fault::Lose(a, b) => self.net.lose(ip(*a), ip(*b)),
-            Fault::Link(from, to, kind) => self.net.set_quality(ip(*from), ip(*to), quality(*kind)),
+            Ending::FreeDisk { node } => self.on_disk(node, |faults| faults.capacity = None),
+        }
+        Ok(())
+    }
 
-            // Combined faults that are aimed at the current leader.
-            Fault::BlinkLeader(ms) => self.blink_leader(*ms),
-            Fault::HangLeader(ms) => self.hang_leader(*ms),
-            Fault::StallFollowers(ms) => self.stall_followers(*ms),
-            Fault::RestartFollower(ms) => self.restart_follower(*ms),
-            Fault::StrandLeader(ms) => self.strand_leader(*ms),
-            Fault::CornerLeader(ms) => self.corner_leader(*ms),
+    /// Does on the machines what an order needs. The admin's client sends it, in `Admin::execute`.
+    #[deny(clippy::wildcard_enum_match_arm)]
+    fn prepare_for(&mut self, order: &Order) -> io::Result<()> {
+        match *order {
+            Order::Join { node } => self.start_process(node)?,
+            Order::RotateKey { node } => (self.new_key)(node),
+            Order::Promote { .. }
+            | Order::Remove { .. }
+            | Order::RemoveLeader
+            | Order::Transfer { .. }
+            | Order::Snapshot { .. } => {}
+        }
+        Ok(())
+    }
 
-            // Processes, clocks and keys.
-            Fault::Start(node) | Fault::Join(node) => self.start_process(*node)?,
-            Fault::CrashAtChange => self.pending_change_crashes += 1,
-            Fault::Crash { node, silent, loss } => {
-                if loss.is_some() && self.is_writing_batch(*node) {
-                    self.cut_short.push(super::AMID_BATCH.into());
-                }
-                self.on(*node, |host| host.crash(*silent, *loss));
-            }
-            Fault::Pause(node, ms) => self.pause(*ms, |id| id == *node),
-            Fault::Restart(node) => self.restart(*node),
-            Fault::Wrong(node) if self.node(*node).is_some_and(|host| host.is_running()) => {
-                self.restart(*node);
-            }
-            Fault::NewerBuild(node, _) if self.node(*node).is_some_and(|host| host.is_running()) => {
-                self.replace_process(*node)?;
-            }
-            // A node that is down computes wrongly, or gets the other build, once it starts.
-            Fault::Wrong(_) | Fault::NewerBuild(..) => {}
-            Fault::SlowNode(node, true) => {
-                self.slow.insert(*node);
-            }
-            Fault::SlowNode(node, false) => {
-                self.slow.remove(node);
-            }
-            Fault::Clock(node, ms) => self.on(*node, |host| host.clock().jump(*ms)),
-            Fault::RotateKey(node) => (self.new_key)(*node),
-
-            // Disks and files.
-            Fault::FailSync(node) => self.on(*node, |host| host.disk().fail_next_sync()),
-            Fault::FailFileSync(node) => self.on(*node, |host| host.disk().fail_next_sync_beside("log")),
-            Fault::FailDirSync(node, file) => {
-                self.on(*node, |host| host.disk().fail_next_dir_sync(file.dir()))
-            }
-            Fault::HangDisk(node) => self.on(*node, |host| host.disk().set_hung(true)),
-            Fault::ZeroLogEnd(node) => {
-                self.logs_to_zero.insert(*node);
-                self.restart(*node);
-            }
-            Fault::CrashAtFile(node) => self.on(*node, |host| host.disk().set_trap("log")),
-            Fault::CrashAtFileKind(node, file) => {
-                self.on(*node, |host| {
-                    host.disk().set_trap_in(file.dir(), *file == FileKind::Log)
-                });
-            }
-            Fault::SlowDisk(node, is_slow) => self.set_slow_disk(*node, *is_slow),
-            Fault::LateDisk(node, ms) => self.on_disk(*node, |faults| {
-                faults.slow_sync = PerMillion::ALWAYS;
-                faults.slow_sync_ms = ms / 2..=*ms;
-            }),
-            Fault::FullDisk(node, full) => self.on(*node, |host| {
-                let used = host.disk().files().iter().map(|(_, len)| len).sum();
-                host.disk()
-                    .change(|faults| faults.capacity = full.then_some(used));
-            }),
-            Fault::Misdirect(node) => self.on_disk(*node, |faults| faults.misdirected = MISDIRECTED),
-            Fault::Rot(node) => self.damage(*node, |disk, path, offset| {
-                disk.rot(path, offset, u8::try_from(offset % 8).unwrap_or(0));
-            }),
-            Fault::Latent(node) => self.damage(*node, |disk, path, offset| {
-                disk.spoil(path, offset);
-            }),
-            Fault::LoseFile(node, file) => self.lose_file(fault, *node, *file, |_| Damage::Lose),
-            Fault::ShortenFile(node, file) => self.lose_file(fault, *node, *file, |at| Damage::Cut { at }),
-            Fault::DamageArchive(node) => self.damage_archive(*node),
-            Fault::EmptyDisk(node) => self.on(*node, |host| {
-                host.crash(false, None);
-                host.disk().wipe();
-            }),
-            Fault::WrongDisk(node, other) => {
-                if let Some(other) = self.node(*other).map(|host| host.disk().clone()) {
-                    self.on(*node, |host| {
-                        host.crash(false, None);
-                        host.disk().copy_of(&other);
-                    });
-                }
-            }
-
-            // The admin's client carries these out, in `Admin::execute_orders`.
-            Fault::Promote(_)
-            | Fault::Remove(_)
-            | Fault::RemoveLeader
-            | Fault::Transfer(_)
-            | Fault::Snapshot(_) => {}
-
-            Fault::OnLeader(..) => unreachable!("`inject` resolves the leader first"),
+    /// Replaces a running process by one of the host's build. A node that is down gets it once it starts.
+    fn change_build(&mut self, node: u64) -> io::Result<()> {
+        if self.node(node).is_some_and(|host| host.is_running()) {
+            self.replace_process(node)?;
         }
         Ok(())
     }
@@ -292,57 +332,40 @@ impl World {
         self.record(format!("the leader is n{leader}"));
         timeline::note(EventKind::Aimed(leader));
 
-        self.cut_off(fault, &BTreeSet::from([leader]));
+        self.partition(fault, &Partition::around(leader));
     }
 
-    /// Cuts the links that a symmetric partition blocks.
-    fn cut_links(&mut self, fault: &Fault) {
-        let ids = Vec::from_iter(self.nodes.iter().map(Host::id));
-        self.cut_unless(fault, |a, b| !fault.blocks(&ids, ids[a], ids[b]));
-    }
+    /// Cuts the links of a partition until `fault` ends.
+    fn partition(&mut self, fault: &Fault, partition: &Partition) {
+        let links = partition.links(&self.ids());
+        let links = Vec::from_iter(links.into_iter().map(|(from, to)| (ip(from), ip(to))));
 
-    /// See [`Fault::Shatter`].
-    fn shatter(&mut self, fault: &Fault) {
-        let ips = self.ips(|_| true);
-        for a in &ips {
-            for b in ips.iter().filter(|b| *b < a) {
-                self.net.reset(*a, *b);
+        if partition.resets_connections() {
+            // A reset affects both directions.
+            for (from, to) in &links {
+                if to < from || !links.contains(&(*to, *from)) {
+                    self.net.reset(*from, *to);
+                }
             }
         }
-
-        self.cut_unless(fault, |_, _| false);
+        self.cut(fault, links);
     }
 
-    /// See [`Fault::Bridge`].
-    fn bridge(&mut self, fault: &Fault, node: u64) {
-        if self.node(node).is_some() {
-            self.cut_links(fault);
-        }
-    }
-
-    /// See [`Fault::SlowDisk`]. Its end also releases a disk that hangs.
-    fn set_slow_disk(&mut self, node: u64, is_slow: bool) {
-        if !is_slow {
-            self.on(node, |host| host.disk().set_hung(false));
-        }
-
+    /// Makes this share of a node's syncs slow, by the default latency.
+    fn set_slow_syncs(&mut self, node: u64, share: PerMillion) {
         self.on_disk(node, |faults| {
-            faults.slow_sync = if is_slow {
-                PerMillion::percent(20)
-            } else {
-                PerMillion::NEVER
-            };
+            faults.slow_sync = share;
             faults.slow_sync_ms = DiskFaults::default().slow_sync_ms;
         });
     }
 
-    /// See [`Fault::Smooth`].
+    /// See [`Ending::Smooth`].
     fn smooth(&self) {
         for from in &self.nodes {
             from.disk()
                 .change(|faults| faults.read_ms = DiskFaults::default().read_ms);
             for to in self.nodes.iter().filter(|to| to.id() != from.id()) {
-                self.net.set_quality(from.ip(), to.ip(), quality(LinkKind::Good));
+                self.net.set_quality(from.ip(), to.ip(), Quality::default());
             }
         }
     }
@@ -358,7 +381,7 @@ impl World {
         let dir = kind.dir();
         let finished = |name: &String| !name.ends_with(".spare") && !name.ends_with(".draft");
         let Some(name) = DiskView::list(&disk, dir).into_iter().rfind(finished) else {
-            self.miss(fault, "the node was killed, but had no such file");
+            self.miss_fault(fault, "the node was killed, but had no such file");
             return self.record(format!("n{node} has no file in {dir}/ yet"));
         };
 
@@ -430,7 +453,8 @@ impl World {
         self.pause(ms, |id| id != leader && id != follower);
 
         let shutdown_ms = (self.time.now_ms() + STALLED_MS).min(self.quiet_from_ms);
-        self.scheduled.push((shutdown_ms, Fault::Restart(follower)));
+        self.scheduled
+            .push((shutdown_ms, Fault::Restart { node: follower }.into()));
     }
 
     /// See [`Fault::StrandLeader`]. All effects end by the end of the fault phase.
@@ -442,8 +466,16 @@ impl World {
         let outbound = self.end_after(STRAND_MS.min(ms))..self.end_after(ms.saturating_add(STRAND_HEALS_MS));
         let others = self.nodes.iter().map(Host::id).filter(|id| *id != leader);
         for other in others {
-            self.parts.push((inbound.clone(), Fault::OneWay(other, leader)));
-            self.parts.push((outbound.clone(), Fault::OneWay(leader, other)));
+            let to_leader = Partition::OneWay {
+                from: other,
+                to: leader,
+            };
+            let from_leader = Partition::OneWay {
+                from: leader,
+                to: other,
+            };
+            self.parts.push((inbound.clone(), to_leader.into()));
+            self.parts.push((outbound.clone(), from_leader.into()));
         }
     }
 
@@ -466,12 +498,14 @@ impl World {
 
         self.record(format!("the leader is n{leader}; it still reaches n{reachable}"));
         let lasts = self.now_ms()..self.end_after(ms);
-        for other in unreachable {
-            self.parts.push((lasts.clone(), Fault::Cut(leader, *other)));
+        for &other in unreachable {
+            self.parts
+                .push((lasts.clone(), Partition::Cut { node: leader, other }.into()));
         }
-        for node in isolated {
-            for other in self.nodes.iter().map(Host::id).filter(|id| id != node) {
-                self.parts.push((lasts.clone(), Fault::Cut(*node, other)));
+        for &node in isolated {
+            for other in self.nodes.iter().map(Host::id).filter(|id| *id != node) {
+                self.parts
+                    .push((lasts.clone(), Partition::Cut { node, other }.into()));
             }
         }
     }
@@ -493,7 +527,7 @@ impl World {
         let cut = now..self.end_after(HANG_CUT_MS.min(ms));
         let others = self.nodes.iter().map(Host::id).filter(|id| *id != leader);
         self.parts
-            .extend(others.map(|other| (cut.clone(), Fault::Cut(leader, other))));
+            .extend(others.map(|other| (cut.clone(), Partition::Cut { node: leader, other }.into())));
     }
 
     /// See [`Fault::BlinkLeader`]. All effects end by the end of the fault phase.
@@ -558,7 +592,7 @@ impl World {
     /// Damages one of the [`World::damageable`] files, preferring one that was also damaged on another node.
     fn damage_archive(&mut self, node: u64) {
         let files = self.damageable(node);
-        debug_assert!(!files.is_empty(), "`inject` skips the fault without such a file");
+        debug_assert!(!files.is_empty(), "`perform` skips the fault without such a file");
 
         let referenced_names = match self.nodes.iter().find(|host| host.id() == node) {
             Some(host) => retention::of_newest_snapshot(host.disk()),
@@ -604,21 +638,6 @@ impl World {
             host.disk().harm(&path, damage);
         });
         self.corruptions.push(Corruption { node, name, content });
-    }
-
-    /// Cuts the links between all pairs of nodes, except pairs for whose indices `stays` is true.
-    fn cut_unless(&mut self, fault: &Fault, stays: impl Fn(usize, usize) -> bool) {
-        let ips = self.ips(|_| true);
-        let mut links = Vec::new();
-        for a in 0..ips.len() {
-            for b in 0..a {
-                if !stays(a, b) {
-                    links.extend(both_ways((ips[a], ips[b])));
-                }
-            }
-        }
-
-        self.cut(fault, links);
     }
 
     fn on(&mut self, node: u64, op: impl FnOnce(&mut Host)) {
@@ -668,7 +687,6 @@ impl World {
 pub(super) fn quality(kind: LinkKind) -> Quality {
     let good = Quality::default();
     match kind {
-        LinkKind::Good => good,
         LinkKind::Slow => Quality {
             latency_ms: 50..=300,
             ..good

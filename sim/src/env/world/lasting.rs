@@ -4,7 +4,7 @@
 use std::io;
 
 use super::World;
-use crate::faults::Fault;
+use crate::faults::{Ending, Fault, Step};
 
 /// A delay of a node's disk that is part of a fault of the leader. It is independent of the faults that name
 /// the disk.
@@ -29,33 +29,34 @@ impl World {
         }
     }
 
-    /// Injects a step of the plan.
-    pub(super) fn inject_planned(&mut self, step: &Fault) -> io::Result<()> {
+    /// Performs a step of the plan.
+    pub(super) fn perform_planned(&mut self, step: &Step) -> io::Result<()> {
         if !step.is_ending() {
             self.in_force.begin(step, None);
-            return self.inject(step);
+            return self.perform(step);
         }
         let steps = self.in_force.end_planned(step);
-        steps.iter().try_for_each(|step| self.inject(step))
+        steps.iter().try_for_each(|step| self.perform(step))
     }
 
     /// Injects a fault, which is undone at `until_ms`.
-    pub(super) fn inject_until(&mut self, fault: &Fault, until_ms: u64) -> io::Result<()> {
-        self.in_force.begin(fault, Some(until_ms));
-        self.inject(fault)
+    pub(super) fn inject_until(&mut self, fault: Fault, until_ms: u64) -> io::Result<()> {
+        let step = Step::Inject(fault);
+        self.in_force.begin(&step, Some(until_ms));
+        self.perform(&step)
     }
 
     /// Begins the parts of larger faults that are due, and ends the faults that are over.
     pub(super) fn continue_faults(&mut self, now: u64) -> io::Result<()> {
         for (lasts, fault) in Vec::from_iter(self.parts.extract_if(.., |(lasts, _)| lasts.start <= now)) {
-            self.inject_until(&fault, lasts.end)?;
+            self.inject_until(fault, lasts.end)?;
         }
         for stall in Vec::from_iter(self.stalls.extract_if(.., |stall| stall.until_ms <= now)) {
             self.record(format!("the stall of n{}'s disk ends", stall.node));
             self.apply_stalls(stall.node);
         }
         let steps = self.in_force.end_due(now);
-        steps.iter().try_for_each(|step| self.inject(step))
+        steps.iter().try_for_each(|step| self.perform(step))
     }
 
     pub(super) fn stall(&mut self, stall: Stall) {
@@ -76,7 +77,7 @@ impl World {
 
     /// Starts a node that is down at `at_ms`, or when the last fault ends that keeps it down.
     pub(super) fn start_at(&mut self, node: u64, at_ms: u64) {
-        self.in_force.begin(&Fault::crash(node, None), Some(at_ms));
+        self.in_force.begin(&Fault::crash(node, None).into(), Some(at_ms));
     }
 
     /// If a node is down and paused, postpones its start to the end of the pause and returns `true`.
@@ -89,7 +90,7 @@ impl World {
 
     /// Starts a node's process, unless one is running. That ends the faults that kept it down.
     pub(super) fn start_process(&mut self, node: u64) -> io::Result<()> {
-        self.in_force.forget(&Fault::Start(node));
+        self.in_force.forget(&Ending::Start { node }.into());
         self.node(node).map_or(Ok(()), |host| host.start())
     }
 }

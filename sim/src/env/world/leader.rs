@@ -1,16 +1,16 @@
-//! Resolves the faults that name the leader.
+//! Resolves the steps that name the leader.
 
 use std::io;
 
 use super::World;
-use crate::faults::Fault;
 use crate::faults::timeline::{self, EventKind};
+use crate::faults::{Fault, Order, Partition, Step};
 
 impl World {
-    /// Injects a [`Fault::OnLeader`] and schedules its end on the same node. While no leader is running, it
+    /// Performs a [`Step::OnLeader`] and schedules its end on the same node. While no leader is running, it
     /// tries again every millisecond until the fault phase ends.
-    pub(super) fn inject_on_leader(&mut self, step: &Fault, lasts_ms: Option<u64>) -> io::Result<()> {
-        if *step.effect() == Fault::IsolateLeader {
+    pub(super) fn perform_on_leader(&mut self, step: &Step, lasts_ms: Option<u64>) -> io::Result<()> {
+        if step.effect() == Step::Inject(Fault::IsolateLeader) {
             return self.isolate_leader(lasts_ms.unwrap_or(u64::MAX));
         }
         let now = self.time.now_ms();
@@ -24,31 +24,34 @@ impl World {
             }
             return Ok(());
         };
-        let Some(fault) = step.effect().with_leader(leader) else {
+        let Some(resolved) = step.effect().with_leader(leader) else {
             self.miss(step, "the leader was the other node too");
             return Ok(());
         };
         self.record(format!("the leader is n{leader}"));
         timeline::note(EventKind::Resolved(step.clone(), leader));
         // A clock that jumps without a duration stays shifted.
-        if lasts_ms.is_some() || !matches!(fault, Fault::Clock(..)) {
+        if lasts_ms.is_some() || !matches!(resolved, Step::Inject(Fault::Clock { .. })) {
             let until_ms = self.end_after(lasts_ms.unwrap_or(u64::MAX));
-            self.in_force.begin(&fault, Some(until_ms));
+            self.in_force.begin(&resolved, Some(until_ms));
         }
         // A running process neither picks up a new key nor rereads an archive file.
-        if matches!(fault, Fault::RotateKey(_) | Fault::DamageArchive(_)) {
-            self.scheduled.push((quiet, Fault::Restart(leader)));
+        if matches!(
+            resolved,
+            Step::Order(Order::RotateKey { .. }) | Step::Inject(Fault::DamageArchive { .. })
+        ) {
+            self.schedule(quiet, Fault::Restart { node: leader });
         }
-        self.inject(&fault)
+        self.perform(&resolved)
     }
 
     /// Like [`Fault::IsolateLeader`], but ends on the same node after `ms`.
     fn isolate_leader(&mut self, ms: u64) -> io::Result<()> {
         let Some(leader) = (self.leader)() else {
-            self.miss(&Fault::IsolateLeader, "there was no leader");
+            self.miss_fault(&Fault::IsolateLeader, "there was no leader");
             return Ok(());
         };
         self.record(format!("the leader is n{leader}"));
-        self.inject_until(&Fault::Partition([leader].into()), self.end_after(ms))
+        self.inject_until(Partition::around(leader).into(), self.end_after(ms))
     }
 }

@@ -3,7 +3,7 @@
 use super::World;
 use crate::env::host::Host;
 use crate::faults::timeline::{self, EventKind};
-use crate::faults::{Fault, LineProperty};
+use crate::faults::{Fault, LineProperty, Step};
 
 /// A fault that takes effect only when a node does something.
 pub(super) struct Armed {
@@ -14,25 +14,30 @@ pub(super) struct Armed {
 }
 
 impl World {
-    /// Records that a fault which is due now has no effect.
-    pub(super) fn miss(&self, fault: &Fault, why: &'static str) {
+    /// Records that a step which is due now has no effect.
+    pub(super) fn miss(&self, step: &Step, why: &'static str) {
         // The steps from the end of the fault phase on are the simulator's own.
         if self.now_ms() < self.quiet_from_ms {
-            note(self.now_ms(), fault, why);
+            note(self.now_ms(), step.clone(), why);
         }
+    }
+
+    pub(super) fn miss_fault(&self, fault: &Fault, why: &'static str) {
+        self.miss(&Step::Inject(fault.clone()), why);
     }
 
     /// Records a fault that was skipped because it had no target.
-    pub(super) fn miss_skipped(&self, fault: &Fault) {
-        match fault {
-            Fault::DamageArchive(_) => self.miss(fault, "no archive file was also on two other nodes"),
-            Fault::NewerBuild(_, true) => self.miss(fault, "the node already ran that build"),
-            _ if fault.is_ending() => {}
-            _ => self.miss(fault, "the node was not running"),
-        }
+    pub(super) fn miss_skipped(&self, step: &Step) {
+        let Step::Inject(fault) = step else { return };
+        let why = match fault {
+            Fault::DamageArchive { .. } => "no archive file was also on two other nodes",
+            Fault::NewerBuild { .. } => "the node already ran that build",
+            _ => "the node was not running",
+        };
+        self.miss(step, why);
     }
 
-    /// Call this just before a fault is applied. Records it if it has no target, and tracks it if it takes
+    /// Call this just before a fault is injected. Records it if it has no target, and tracks it if it takes
     /// effect only later.
     pub(super) fn track(&mut self, fault: &Fault) {
         let running = self.nodes.iter().filter(|host| host.is_running()).count();
@@ -41,17 +46,22 @@ impl World {
             files.iter().any(|(path, len)| path.contains('/') && *len > 0)
         };
         match fault {
-            _ if fault.needs_leader() && (self.leader)().is_none() => self.miss(fault, "there was no leader"),
-            Fault::CornerLeader(_) if running < 4 => self.miss(fault, "it needs four running nodes"),
-            Fault::Ring if self.nodes.len() < 4 => {
-                self.miss(fault, "a ring of fewer than four nodes has all links")
+            _ if fault.needs_leader() && (self.leader)().is_none() => {
+                self.miss_fault(fault, "there was no leader")
             }
-            Fault::Bridge(_) if self.nodes.len() < 3 => self.miss(fault, "it needs three nodes"),
-            Fault::RestartFollower(_) | Fault::StallFollowers(_) if running < 2 => {
-                self.miss(fault, "no follower was running");
+            Fault::CornerLeader { .. } if running < 4 => {
+                self.miss_fault(fault, "it needs four running nodes")
             }
-            Fault::Rot(_) | Fault::Latent(_) if !self.target(fault).is_some_and(has_data) => {
-                self.miss(fault, "the disk held no data");
+            Fault::Partition(partition) => {
+                if let Some(why) = partition.why_it_misses(&self.ids()) {
+                    self.miss_fault(fault, why);
+                }
+            }
+            Fault::RestartFollower { .. } | Fault::StallFollowers { .. } if running < 2 => {
+                self.miss_fault(fault, "no follower was running");
+            }
+            Fault::Rot { .. } | Fault::Latent { .. } if !self.target(fault).is_some_and(has_data) => {
+                self.miss_fault(fault, "the disk held no data");
             }
             _ => {
                 let armed = self.trigger_count(fault).map(|(trigger_count, _)| Armed {
@@ -70,7 +80,7 @@ impl World {
             if let Some((trigger_count, why)) = self.trigger_count(&armed.fault)
                 && trigger_count == armed.trigger_count
             {
-                note(armed.due_ms, &armed.fault, why);
+                note(armed.due_ms, armed.fault.into(), why);
             }
         }
     }
@@ -85,7 +95,13 @@ impl World {
                 .filter(|what| ***what == *super::AMID_CHANGE);
             return Some((crashes.count() as u64, "no change of voters followed"));
         }
-        if let Fault::Line(_, LineProperty::Mtu, bytes @ 1..) | Fault::TunnelMtu(_, bytes) = fault {
+        if let Fault::Line {
+            property: LineProperty::Mtu,
+            value: bytes,
+            ..
+        }
+        | Fault::TunnelMtu { bytes, .. } = fault
+        {
             let nodes = fault.nodes();
             let drops = self.net.mtu_drops(self.ips(|id| nodes.contains(&id)), *bytes);
             return Some((drops, "no packet was too large"));
@@ -94,26 +110,26 @@ impl World {
         let disk = self.target(fault)?.disk();
         let stats = disk.fault_stats();
         Some(match fault {
-            Fault::FailSync(_) => (stats.unsynced.len() as u64, "no sync followed"),
-            Fault::FailFileSync(_) => {
+            Fault::FailSync { .. } => (stats.unsynced.len() as u64, "no sync followed"),
+            Fault::FailFileSync { .. } => {
                 let outside_log = stats.unsynced.iter().filter(|path| !path.starts_with("log"));
                 (outside_log.count() as u64, "no such file was synced")
             }
-            Fault::CrashAtFile(node) | Fault::CrashAtFileKind(node, _) => {
+            Fault::CrashAtFile { node } | Fault::CrashAtFileKind { node, .. } => {
                 let crashes = self.trapped.iter().filter(|trapped| *trapped == node);
                 (crashes.count() as u64, "no such file operation followed")
             }
-            Fault::FailDirSync(_, file) => {
+            Fault::FailDirSync { file, .. } => {
                 let failed = stats.unsynced.iter().filter(|path| ***path == *file.dir());
                 (failed.count() as u64, "that directory was not changed")
             }
-            Fault::HangDisk(_) => (disk.hung_polls(), "no sync followed"),
-            Fault::ZeroLogEnd(node) => (
+            Fault::HangDisk { .. } => (disk.hung_polls(), "no sync followed"),
+            Fault::ZeroLogEnd { node } => (
                 self.zeroed_logs.iter().filter(|zeroed| *zeroed == node).count() as u64,
                 "the node did not shut down in time",
             ),
-            Fault::FullDisk(_, true) => (stats.full, "the node needed no more space"),
-            Fault::Misdirect(_) => (stats.astray, "no write was misdirected before the faults ended"),
+            Fault::FullDisk { .. } => (stats.full, "the node needed no more space"),
+            Fault::Misdirect { .. } => (stats.astray, "no write was misdirected before the faults ended"),
             _ => return None,
         })
     }
@@ -125,7 +141,6 @@ impl World {
     }
 }
 
-fn note(due_ms: u64, fault: &Fault, why: &'static str) {
-    let fault = fault.clone();
-    timeline::note(EventKind::Missed { due_ms, fault, why });
+fn note(due_ms: u64, step: Step, why: &'static str) {
+    timeline::note(EventKind::Missed { due_ms, step, why });
 }

@@ -21,7 +21,7 @@ use crate::env::host::{Host, Program, ip};
 use crate::env::network::{SimNet, Tunnel, draw_quality};
 use crate::faults::in_force::InForce;
 use crate::faults::timeline::{self, EventKind};
-use crate::faults::{Fault, Plan};
+use crate::faults::{Fault, Plan, Step};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace::{self, Origin};
 use crate::support::warnings::without_commands;
@@ -52,7 +52,7 @@ pub(crate) struct World {
     cuts: Vec<(Fault, BTreeSet<Direction>)>,
     nodes: Vec<Host>,
     clients: Option<Host>,
-    plan: std::iter::Peekable<std::vec::IntoIter<(u64, Fault)>>,
+    plan: std::iter::Peekable<std::vec::IntoIter<(u64, Step)>>,
     quiet_from_ms: u64,
     leader: Rc<dyn Fn() -> Option<u64>>,
     leader_of_change: Rc<dyn Fn() -> Option<u64>>,
@@ -60,7 +60,7 @@ pub(crate) struct World {
     pending_change_crashes: u32,
     fault_rng: Rng,
     /// Follow-up steps of injected faults and their times, unordered.
-    scheduled: Vec<(u64, Fault)>,
+    scheduled: Vec<(u64, Step)>,
     in_force: InForce,
     /// The parts of larger faults that have not begun yet, and when each is to be in force.
     parts: Vec<(Range<u64>, Fault)>,
@@ -302,9 +302,9 @@ impl World {
         &self.cut_short
     }
 
-    /// Schedules a fault in addition to the plan.
-    pub(crate) fn schedule(&mut self, at_ms: u64, fault: Fault) {
-        self.scheduled.push((at_ms, fault));
+    /// Schedules a step in addition to the plan.
+    pub(crate) fn schedule(&mut self, at_ms: u64, step: impl Into<Step>) {
+        self.scheduled.push((at_ms, step.into()));
     }
 
     /// Whether the clients' program has ended.
@@ -353,8 +353,8 @@ impl World {
 
     /// Injects the faults that are due, and continues those that are under way.
     fn inject_due(&mut self, now: u64) -> io::Result<()> {
-        while let Some((_, fault)) = self.plan.next_if(|(at, _)| *at <= now) {
-            self.inject_planned(&fault)?;
+        while let Some((_, step)) = self.plan.next_if(|(at, _)| *at <= now) {
+            self.perform_planned(&step)?;
         }
         if now == self.quiet_from_ms {
             self.record("planned faults end".into());
@@ -370,8 +370,8 @@ impl World {
             self.continue_faults(now)?;
         }
         if !self.scheduled.is_empty() {
-            for (_, fault) in Vec::from_iter(self.scheduled.extract_if(.., |(at, _)| *at <= now)) {
-                self.inject(&fault)?;
+            for (_, step) in Vec::from_iter(self.scheduled.extract_if(.., |(at, _)| *at <= now)) {
+                self.perform(&step)?;
             }
         }
         if self.pending_change_crashes > 0
@@ -435,7 +435,7 @@ impl World {
         let loss = *self
             .fault_rng
             .pick(&[None, Some(Loss::Everything), Some(Loss::Some), Some(Loss::Some)]);
-        self.inject(&Fault::crash(node, loss))?;
+        self.perform(&Fault::crash(node, loss).into())?;
         let up = self.time.now_ms() + self.fault_rng.within(1..=3_000);
         self.start_at(node, up.min(self.quiet_from_ms));
         Ok(())
@@ -487,6 +487,10 @@ impl World {
         self.fault_log.push((now, what));
     }
 
+    fn ids(&self) -> Vec<u64> {
+        self.nodes.iter().map(Host::id).collect()
+    }
+
     fn ips(&self, include: impl Fn(u64) -> bool) -> Vec<IpAddr> {
         self.nodes
             .iter()
@@ -510,7 +514,7 @@ impl World {
     /// The nodes that neither peers nor clients can dial.
     pub(crate) fn undiallable_nodes(&self) -> BTreeSet<u64> {
         let nodes = self.cuts.iter().filter_map(|(fault, _)| match fault {
-            Fault::Undiallable(node) => Some(*node),
+            Fault::Undiallable { node } => Some(*node),
             _ => None,
         });
         nodes.collect()
@@ -518,7 +522,7 @@ impl World {
 
     fn update_call_backs(&self) {
         let machines = self.cuts.iter().filter_map(|(fault, _)| match fault {
-            Fault::NoCallBacks(node) => Some(ip(*node)),
+            Fault::NoCallBacks { node } => Some(ip(*node)),
             _ => None,
         });
         self.net.set_without_call_backs(machines.collect());
@@ -526,7 +530,7 @@ impl World {
 
     fn update_refusals(&self) {
         let directions = self.cuts.iter().filter_map(|(fault, _)| match fault {
-            Fault::Refuse(from, to) => Some((ip(*from), ip(*to))),
+            Fault::Refuse { from, to } => Some((ip(*from), ip(*to))),
             _ => None,
         });
         self.net.set_refusals(directions.collect());
@@ -534,7 +538,7 @@ impl World {
 
     fn update_tunnels(&self) {
         let tunnels = self.cuts.iter().filter_map(|(fault, _)| match fault {
-            Fault::TunnelMtu(side, bytes) => Some(Tunnel {
+            Fault::TunnelMtu { side, bytes } => Some(Tunnel {
                 near: self.ips(|id| side.contains(&id)),
                 far: self.ips(|id| !side.contains(&id)),
                 mtu_bytes: *bytes,
@@ -560,20 +564,9 @@ impl World {
             .heal(|from, to| links.contains(&(from, to)) && !still_cut(&(from, to)));
     }
 
-    fn cut_off(&mut self, fault: &Fault, side: &BTreeSet<u64>) {
-        let near = self.ips(|id| side.contains(&id));
-        let far = self.ips(|id| !side.contains(&id));
-        let pairs = near.iter().flat_map(|a| far.iter().map(move |b| (*a, *b)));
-        self.cut(fault, pairs.flat_map(both_ways));
-    }
-
     fn node(&mut self, id: u64) -> Option<&mut Host> {
         self.nodes.iter_mut().find(|host| host.id() == id)
     }
-}
-
-fn both_ways((a, b): Direction) -> [Direction; 2] {
-    [(a, b), (b, a)]
 }
 
 fn draw_signed(rng: &mut Rng, bound: u64) -> i64 {

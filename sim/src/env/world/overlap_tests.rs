@@ -13,9 +13,9 @@ use crate::env::clock::EPOCH_MS;
 use crate::env::host::ip;
 use crate::env::network::Quality;
 use crate::faults::spans::Span;
-use crate::faults::syntax::{self, Step, TimedFault};
+use crate::faults::syntax::{self, TimedStep, WrittenStep};
 use crate::faults::timeline::{self, EventKind};
-use crate::faults::{Fault, LineProperty, LinkKind, Plan};
+use crate::faults::{Ending, Fault, LineProperty, Partition, Plan, Step};
 use crate::support::rng::PerMillion;
 use crate::support::trace::{self, Origin};
 
@@ -150,28 +150,30 @@ impl Effects {
             links().for_each(|(a, b)| effects.add(Effect::Cut(a, b), cuts(fault, a, b)));
             match *fault {
                 Fault::Crash { node, .. }
-                | Fault::Pause(node, _)
-                | Fault::EmptyDisk(node)
-                | Fault::WrongDisk(node, _)
-                | Fault::LoseFile(node, _)
-                | Fault::ShortenFile(node, _) => effects.add(Effect::Still(node), true),
-                Fault::StallFollowers(_) => {
+                | Fault::Pause { node, .. }
+                | Fault::EmptyDisk { node }
+                | Fault::WrongDisk { node, .. }
+                | Fault::LoseFile { node, .. }
+                | Fault::ShortenFile { node, .. } => effects.add(Effect::Still(node), true),
+                Fault::StallFollowers { .. } => {
                     (2..=NODES).for_each(|node| effects.add(Effect::Still(node), true))
                 }
-                Fault::Undiallable(_) | Fault::UndiallableLeader(_) => effects.add(Effect::Undiallable, true),
-                Fault::NoCallBacks(_) => effects.add(Effect::NoCallBacks, true),
-                Fault::Refuse(..) => effects.add(Effect::Refused, true),
-                Fault::Link(.., kind) => effects.add(Effect::Link, badness(&quality(kind))),
-                Fault::Line(_, property, value) => effects.add(Effect::Line(property), value),
-                Fault::TunnelMtu(..) => effects.add(Effect::Tunnel, true),
-                Fault::SlowNode(..) => effects.add(Effect::SlowNode, true),
-                Fault::Clock(_, ms) => effects.add(Effect::Clock, ms.cast_unsigned()),
-                Fault::NewerBuild(..) => effects.add(Effect::NewerBuild, true),
-                Fault::HangDisk(_) => effects.add(Effect::HungDisk, true),
-                Fault::HangLeader(_) => effects.add(Effect::StalledDisk, true),
-                Fault::SlowDisk(..) => effects.add(Effect::SlowDisk, 200_u64),
-                Fault::LateDisk(_, ms) => effects.add(Effect::SlowDisk, ms),
-                Fault::FullDisk(..) => effects.add(Effect::FullDisk, true),
+                Fault::Undiallable { .. } | Fault::UndiallableLeader { .. } => {
+                    effects.add(Effect::Undiallable, true)
+                }
+                Fault::NoCallBacks { .. } => effects.add(Effect::NoCallBacks, true),
+                Fault::Refuse { .. } => effects.add(Effect::Refused, true),
+                Fault::Link { kind, .. } => effects.add(Effect::Link, badness(&quality(kind))),
+                Fault::Line { property, value, .. } => effects.add(Effect::Line(property), value),
+                Fault::TunnelMtu { .. } => effects.add(Effect::Tunnel, true),
+                Fault::SlowNode { .. } => effects.add(Effect::SlowNode, true),
+                Fault::Clock { by_ms, .. } => effects.add(Effect::Clock, by_ms.cast_unsigned()),
+                Fault::NewerBuild { .. } => effects.add(Effect::NewerBuild, true),
+                Fault::HangDisk { .. } => effects.add(Effect::HungDisk, true),
+                Fault::HangLeader { .. } => effects.add(Effect::StalledDisk, true),
+                Fault::SlowDisk { .. } => effects.add(Effect::SlowDisk, 200_u64),
+                Fault::LateDisk { sync_ms, .. } => effects.add(Effect::SlowDisk, sync_ms),
+                Fault::FullDisk { .. } => effects.add(Effect::FullDisk, true),
                 _ => {}
             }
         }
@@ -188,26 +190,21 @@ fn links() -> impl Iterator<Item = (u64, u64)> {
 /// one.
 fn cuts(fault: &Fault, a: u64, b: u64) -> bool {
     match fault {
-        Fault::Partition(side) => side.contains(&a) != side.contains(&b),
+        Fault::Partition(partition) => partition.links(&Vec::from_iter(1..=NODES)).contains(&(a, b)),
         Fault::IsolateLeader => a == 1 || b == 1,
-        Fault::OneWay(from, to) => (a, b) == (*from, *to),
-        Fault::Cut(one, other) => (a, b) == (*one, *other) || (b, a) == (*one, *other),
-        Fault::Ring => a.abs_diff(b) == 2,
-        Fault::Shatter => true,
-        Fault::Bridge(_) => a.min(b) == 1 && a.max(b) > 2,
         _ => false,
     }
 }
 
 /// A number that differs for each kind of link, and is 0 for a good one.
 fn badness(link: &Quality) -> u64 {
-    link.latency_ms.end() - quality(LinkKind::Good).latency_ms.end() + u64::from(link.loss.0 + link.reset.0)
+    link.latency_ms.end() - Quality::default().latency_ms.end() + u64::from(link.loss.0 + link.reset.0)
 }
 
-fn read(fault: &str, at_ms: u64, lasts_ms: Option<u64>) -> Option<TimedFault> {
+fn read(fault: &str, at_ms: u64, lasts_ms: Option<u64>) -> Option<TimedStep> {
     let lasts = lasts_ms.map(|ms| format!(", for = '{ms}ms'")).unwrap_or_default();
     let text = format!("step = {{ at = '{at_ms}ms', {fault}{lasts} }}");
-    let steps: BTreeMap<String, Step> = toml::from_str(&text).expect(&text);
+    let steps: BTreeMap<String, WrittenStep> = toml::from_str(&text).expect(&text);
     steps["step"].read(NODES, &BTreeSet::new()).ok()?.pop()
 }
 
@@ -238,7 +235,7 @@ impl Stage {
 
     /// Plays the faults, with node 2 as the leader from `change_ms` on. Returns the effects at each sample,
     /// and the report's spans.
-    fn play(&mut self, faults: &[&TimedFault], change_ms: u64) -> (Vec<Effects>, Vec<Span>) {
+    fn play(&mut self, faults: &[&TimedStep], change_ms: u64) -> (Vec<Effects>, Vec<Span>) {
         let world = &mut self.world;
         let zero_ms = world.now_ms();
         let steps = syntax::steps(&Vec::from_iter(faults.iter().copied().cloned())).into_iter();
@@ -271,7 +268,12 @@ impl Stage {
             !matches!(
                 &event.what,
                 EventKind::Missed {
-                    fault: Fault::HangDisk(_) | Fault::FullDisk(..) | Fault::TunnelMtu(..) | Fault::Line(..),
+                    step: Step::Inject(
+                        Fault::HangDisk { .. }
+                            | Fault::FullDisk { .. }
+                            | Fault::TunnelMtu { .. }
+                            | Fault::Line { .. }
+                    ),
                     ..
                 }
             )
@@ -284,7 +286,7 @@ impl Stage {
     }
 
     /// Plays each fault of [`FAULTS`] that can be written with these times by itself.
-    fn alone(&mut self, at_ms: u64, lasts_ms: Option<u64>) -> Vec<(&'static str, TimedFault, Vec<Effects>)> {
+    fn alone(&mut self, at_ms: u64, lasts_ms: Option<u64>) -> Vec<(&'static str, TimedStep, Vec<Effects>)> {
         let faults = FAULTS
             .iter()
             .filter_map(|text| Some((*text, read(text, at_ms, lasts_ms)?)));
@@ -329,9 +331,10 @@ fn check_all_pairs(first_lasts_ms: Option<u64>, second_at_ms: u64, second_lasts_
     }
 }
 
-fn is_any_down(timed: &TimedFault) -> bool {
-    let fault = timed.fault.effect();
-    matches!(fault, Fault::BlinkLeader(_)) || matches!(fault.undone_by(), Some(Fault::Start(_)))
+fn is_any_down(timed: &TimedStep) -> bool {
+    let step = timed.step.effect();
+    matches!(step, Step::Inject(Fault::BlinkLeader { .. }))
+        || matches!(step.undone_by(), Some(Step::End(Ending::Start { .. })))
 }
 
 #[test]
@@ -364,7 +367,7 @@ fn every_fault_that_can_last_is_in_the_list() {
     let fields = ["", ", node = 1", ", node = 1, other = 2", ", from = 1, to = 2"];
     for name in syntax::names() {
         let faults = fields.map(|fields| read(&format!("do = '{name}'{fields}"), 0, Some(1)));
-        let can_last = faults.iter().flatten().any(|timed| !timed.fault.is_ending());
+        let can_last = faults.iter().flatten().any(|timed| !timed.step.is_ending());
         let is_listed = FAULTS
             .iter()
             .any(|fault| fault.starts_with(&format!("do = '{name}'")));
@@ -378,7 +381,7 @@ fn nested_isolations_of_the_leader_each_end_on_their_own_node() {
     let [long, short] = [(500, 3_000), (1_000, 750)]
         .map(|(at_ms, lasts_ms)| read("do = 'isolate-leader'", at_ms, Some(lasts_ms)).expect("a fault"));
     let (samples, spans) = Stage::new().play(&[&long, &short], 1_000);
-    let isolated = |node| vec![Fault::Partition([node].into())];
+    let isolated = |node| vec![Fault::Partition(Partition::around(node))];
     assert_eq!(
         Vec::from_iter(spans.iter().map(|span| (span.lasts.clone(), span.faults.clone()))),
         [(500..3_500, isolated(1)), (1_000..1_750, isolated(2))]

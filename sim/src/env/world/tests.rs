@@ -7,10 +7,10 @@ use raft::{Disk as _, Network as _};
 
 use super::*;
 use crate::env::host::Machine;
-use crate::faults::LEADER;
+use crate::faults::{Ending, Order, Partition, Target, syntax};
 
 /// Creates three machines whose processes each write five bytes without syncing them.
-fn world(steps: Vec<(u64, Fault)>) -> World {
+fn world(steps: Vec<(u64, Step)>) -> World {
     let writes = |machine: Machine| {
         async move {
             let file = machine.disk.open("f", true).await.map_err(|e| e.to_string())?;
@@ -23,7 +23,7 @@ fn world(steps: Vec<(u64, Fault)>) -> World {
     world_of(Rc::new(writes), steps)
 }
 
-fn world_of(node: Program, steps: Vec<(u64, Fault)>) -> World {
+fn world_of(node: Program, steps: Vec<(u64, Step)>) -> World {
     let world = World::new(Setup {
         seed: 1,
         nodes: 3,
@@ -49,10 +49,12 @@ fn run_until(world: &mut World, ms: u64) {
 
 #[test]
 fn a_power_cut_loses_the_unsynced_writes_of_a_killed_process() {
-    let crash = |loss| Fault::Crash {
-        node: 1,
-        silent: false,
-        loss,
+    let crash = |loss| {
+        Step::Inject(Fault::Crash {
+            node: 1,
+            silent: false,
+            loss,
+        })
     };
     let mut world = world(vec![(100, crash(None)), (200, crash(Some(Loss::Everything)))]);
     let kept = |world: &World| -> u64 { world.nodes()[0].disk().files().iter().map(|(_, len)| len).sum() };
@@ -63,13 +65,38 @@ fn a_power_cut_loses_the_unsynced_writes_of_a_killed_process() {
 }
 
 #[test]
+fn every_shape_of_partition_cuts_its_links_until_it_ends() {
+    let nodes = [1, 2, 3, 4, 5, 6];
+    let mut shapes = 0;
+    for (name, step) in syntax::tests::examples() {
+        let Step::Inject(Fault::Partition(partition)) = step else {
+            continue;
+        };
+        let links = partition.links(&nodes).into_iter();
+        let expected = BTreeSet::from_iter(links.map(|(from, to)| (ip(from), ip(to))));
+        assert!(!expected.is_empty(), "`{name}` cuts nothing");
+
+        let mut steps = Vec::from_iter((4..=6).map(|node| (1, Order::Join { node }.into())));
+        steps.extend([(2, partition.clone().into()), (3, partition.ends())]);
+        let mut world = world(steps);
+        run_until(&mut world, 2);
+        assert_eq!(world.net().cuts(), expected, "{name}");
+        run_until(&mut world, 3);
+        assert!(world.net().cuts().is_empty(), "{name}");
+        shapes += 1;
+    }
+    assert!(shapes >= 6, "{shapes}");
+}
+
+#[test]
 fn overlapping_cuts_end_independently() {
-    let (partition, one_way) = (Fault::Partition([1].into()), Fault::OneWay(1, 2));
-    let other = Fault::OneWay(2, 3);
+    let partition = Partition::around(1);
+    let one_way = Partition::OneWay { from: 1, to: 2 };
+    let other = Partition::OneWay { from: 2, to: 3 };
     let mut world = world(vec![
-        (10, partition.clone()),
-        (20, one_way.clone()),
-        (20, other.clone()),
+        (10, partition.clone().into()),
+        (20, one_way.clone().into()),
+        (20, other.clone().into()),
         (30, one_way.ends()),
         (40, other.ends()),
         (50, partition.ends()),
@@ -84,8 +111,9 @@ fn overlapping_cuts_end_independently() {
 
 #[test]
 fn a_leader_returns_when_the_last_of_its_overlapping_faults_ends() {
-    let on_leader = |ms| Fault::OnLeader(Box::new(Fault::SlowNode(LEADER, true)), Some(ms));
-    let [slow, quick] = [true, false].map(|slow| Fault::SlowNode(1, slow));
+    let on_leader = |ms| Step::from(Fault::SlowNode { node: Target::Leader }).planned(Some(ms));
+    let slow = Step::Inject(Fault::SlowNode { node: 1 });
+    let quick = Step::End(Ending::QuickNode { node: 1 });
     for steps in [
         vec![(10, slow.clone()), (20, on_leader(10)), (50, quick.clone())],
         vec![(10, on_leader(40)), (20, slow), (30, quick.clone())],
@@ -117,7 +145,7 @@ fn dials_after_a_timer(machine: Machine) -> futures::future::LocalBoxFuture<'sta
 }
 
 /// Returns the times at which node 1 works until it exits.
-fn work_times(steps: Vec<(u64, Fault)>) -> Vec<u64> {
+fn work_times(steps: Vec<(u64, Step)>) -> Vec<u64> {
     let mut world = world_of(Rc::new(dials_after_a_timer), steps);
     let mut times = Vec::new();
     while world.nodes()[0].is_running() && world.now_ms() < 1_000 {
@@ -131,7 +159,13 @@ fn work_times(steps: Vec<(u64, Fault)>) -> Vec<u64> {
 #[test]
 fn a_host_works_only_when_a_timer_or_a_packet_is_due() {
     assert_eq!(work_times(Vec::new()), [1, 131, 133]);
-    let paused = vec![(100, Fault::Pause(1, 50))];
+    let paused = vec![(
+        100,
+        Step::Inject(Fault::Pause {
+            node: 1,
+            lasts_ms: 50,
+        }),
+    )];
     assert_eq!(work_times(paused), [1, 150, 152]);
 }
 

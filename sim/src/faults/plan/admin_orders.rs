@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::Plan;
 use super::class::{Bounds, Class};
-use crate::faults::{Fault, Loss};
+use crate::faults::{Ending, Fault, Loss, Order, Partition, Step};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The minimum number of voters.
@@ -47,7 +47,7 @@ fn transfers(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     for _ in 0..rng.within(1..=4) {
         let at = bounds.draw_time(rng);
         let node = bounds.draw_node(rng);
-        plan.add(at, Fault::Transfer(node));
+        plan.add(at, Order::Transfer { node });
     }
 }
 
@@ -55,14 +55,14 @@ fn snapshots(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     for _ in 0..rng.within(1..=4) {
         let at = bounds.draw_time(rng);
         let node = bounds.draw_node(rng);
-        plan.add(at, Fault::Snapshot(node));
+        plan.add(at, Order::Snapshot { node });
     }
 }
 
 fn rolling_restart(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let mut at = bounds.draw_time(rng);
     for node in 1..=bounds.nodes {
-        plan.add(at.min(bounds.last_ms), Fault::Restart(node));
+        plan.add(at.min(bounds.last_ms), Fault::Restart { node });
         at += rng.within(500..=4_000);
     }
 }
@@ -70,11 +70,11 @@ fn rolling_restart(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
 fn key_rotation(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let at = bounds.draw_time(rng);
     let node = bounds.draw_node(rng);
-    plan.add(at, Fault::RotateKey(node));
+    plan.add(at, Order::RotateKey { node });
 
     // Until the restart, the node keeps signing with the old key.
     let restarted = (at + rng.within(0..=5_000)).min(bounds.last_ms);
-    plan.add(restarted, Fault::Restart(node));
+    plan.add(restarted, Fault::Restart { node });
 }
 
 fn newer_build(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
@@ -82,8 +82,8 @@ fn newer_build(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let node = bounds.draw_node(rng);
     let until = bounds.draw_after(rng, at, 500..=10_000);
 
-    plan.add(at, Fault::NewerBuild(node, true));
-    plan.add(until, Fault::NewerBuild(node, false));
+    plan.add(at, Fault::NewerBuild { node });
+    plan.add(until, Ending::CurrentBuild { node });
 }
 
 /// Generates a sequence of membership changes, which may overlap. It keeps between three and seven voters,
@@ -128,7 +128,7 @@ fn membership_changes(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     if rng.chance(PerMillion::percent(35)) && !founders.is_empty() {
         let node = *rng.pick(&founders);
         plan.add(first_at.saturating_sub(1), Fault::crash(node, None));
-        plan.add(at.min(bounds.last_ms), Fault::Start(node));
+        plan.add(at.min(bounds.last_ms), Ending::Start { node });
     }
 }
 
@@ -163,19 +163,19 @@ impl Members {
         let last_ms = self.bounds.last_ms;
         let node = self.next_id;
         self.next_id += 1;
-        plan.add(at, Fault::Join(node));
+        plan.add(at, Order::Join { node });
 
         // Sometimes it crashes while it installs its first snapshot.
         if rng.chance(PerMillion::percent(30)) {
             let killed = (at + rng.within(50..=2_000)).min(last_ms);
             let restarted = (killed + rng.within(1..=2_000)).min(last_ms);
             plan.add(killed, Fault::crash(node, Loss::Some));
-            plan.add(restarted, Fault::Start(node));
+            plan.add(restarted, Ending::Start { node });
         }
 
         if rng.chance(PerMillion::percent(75)) {
             let promoted = (at + rng.within(0..=5_000)).min(last_ms);
-            plan.add(promoted, Fault::Promote(node));
+            plan.add(promoted, Order::Promote { node });
             self.voters.insert(node);
         } else {
             self.learners.insert(node);
@@ -183,7 +183,7 @@ impl Members {
     }
 
     fn remove_leader(&mut self, plan: &mut Plan, at: u64) {
-        plan.add(at, Fault::RemoveLeader);
+        plan.add(at, Order::RemoveLeader);
 
         // Any voter may be leading by then, so assume that it is a founder.
         self.voters.pop_last();
@@ -210,14 +210,14 @@ impl Members {
         } else {
             *rng.pick(&joined)
         };
-        plan.add(at, Fault::Remove(node));
+        plan.add(at, Order::Remove { node });
 
         // Sometimes it is partitioned first, so that it misses its removal and campaigns after the heal.
         if rng.chance(PerMillion::percent(40)) {
             let cut_off = at.saturating_sub(rng.within(1..=200));
             let healed = (at + rng.within(1_000..=5_000)).min(self.bounds.last_ms);
-            plan.add(cut_off, Fault::Partition([node].into()));
-            plan.add(healed, Fault::Heal);
+            plan.add(cut_off, Partition::around(node));
+            plan.add(healed, Ending::Heal);
         }
 
         if node <= self.bounds.nodes {
@@ -235,15 +235,15 @@ pub(super) fn joiner(plan: &mut Plan, seed: u64, nodes: u64) {
     let last = plan.quiet_from_ms.saturating_sub(1);
 
     let mut at = rng.within(3_000..=9_000);
-    for (fault, percent) in [
-        (Fault::Join(node), 100),
-        (Fault::Promote(node), 80),
-        (Fault::RotateKey(node), 80),
+    for (step, percent) in [
+        (Step::Order(Order::Join { node }), 100),
+        (Step::Order(Order::Promote { node }), 80),
+        (Step::Order(Order::RotateKey { node }), 80),
     ] {
         if at > last || !rng.chance(PerMillion::percent(percent)) {
             return;
         }
-        plan.add(at, fault);
+        plan.add(at, step);
         at += rng.within(1_000..=6_000);
     }
 }
@@ -264,18 +264,20 @@ mod tests {
             );
             let joiners = plan.joiners();
             let orders = plan.orders();
-            let count = |kind: fn(&Fault) -> bool| orders.iter().filter(|(_, fault)| kind(fault)).count();
-            let promoted = count(|fault| matches!(fault, Fault::Promote(_)));
-            let removed = count(|fault| matches!(fault, Fault::Remove(_) | Fault::RemoveLeader));
+            let count = |kind: fn(&Step) -> bool| orders.iter().filter(|(_, step)| kind(step)).count();
+            let promoted = count(|step| matches!(step, Step::Order(Order::Promote { .. })));
+            let removed =
+                count(|step| matches!(step, Step::Order(Order::Remove { .. } | Order::RemoveLeader)));
             grown += usize::from(promoted == 2 && removed == 0);
             shrunk += usize::from(promoted == 0 && removed == 2);
             with_orders += usize::from(!orders.is_empty());
-            let founders_gone = removed - count(|fault| matches!(fault, Fault::Remove(node) if *node > 5));
+            let founders_gone =
+                removed - count(|step| matches!(step, Step::Order(Order::Remove { node }) if *node > 5));
             let min_founders = if plan.at_risk().is_empty() { 2 } else { 3 };
             assert!(5 - founders_gone >= min_founders, "seed {seed}");
-            for (_, fault) in &orders {
-                if let Fault::Promote(node) | Fault::Remove(node) = fault {
-                    assert!(*node <= 5 || joiners.contains(node), "seed {seed}: {fault}");
+            for (_, step) in &orders {
+                if let Step::Order(Order::Promote { node } | Order::Remove { node }) = step {
+                    assert!(*node <= 5 || joiners.contains(node), "seed {seed}: {step}");
                 }
             }
         }
@@ -292,12 +294,16 @@ mod tests {
     #[test]
     fn a_key_rotation_is_followed_by_a_restart() {
         let mut plan = Plan {
-            steps: vec![(3_000, Fault::Restart(2)), (5_000, Fault::RotateKey(2))],
+            steps: vec![
+                (3_000, Step::Inject(Fault::Restart { node: 2 })),
+                (5_000, Step::Order(Order::RotateKey { node: 2 })),
+            ],
             quiet_from_ms: 9_000,
         };
         plan.finish(3);
         assert!(
-            plan.steps.contains(&(9_000, Fault::Restart(2))),
+            plan.steps
+                .contains(&(9_000, Step::Inject(Fault::Restart { node: 2 }))),
             "{:?}",
             plan.steps
         );
@@ -308,23 +314,27 @@ mod tests {
 
     #[test]
     fn archive_damage_is_followed_by_a_restart() {
-        let restarts = |after: Option<Fault>| {
-            let damaged = (3_000, Fault::DamageArchive(2));
+        let restarts = |after: Option<Step>| {
+            let damaged = (3_000, Step::Inject(Fault::DamageArchive { node: 2 }));
             let mut plan = Plan {
                 steps: [damaged]
                     .into_iter()
-                    .chain(after.map(|fault| (4_000, fault)))
+                    .chain(after.map(|step| (4_000, step)))
                     .collect(),
                 quiet_from_ms: 9_000,
             };
             plan.finish(3);
-            plan.steps.contains(&(9_000, Fault::Restart(2)))
+            plan.steps
+                .contains(&(9_000, Step::Inject(Fault::Restart { node: 2 })))
         };
         assert!(restarts(None));
         assert!(
-            !restarts(Some(Fault::Restart(2))),
+            !restarts(Some(Step::Inject(Fault::Restart { node: 2 }))),
             "the node has restarted since the damage"
         );
-        assert!(restarts(Some(Fault::Restart(1))), "a different node restarted");
+        assert!(
+            restarts(Some(Step::Inject(Fault::Restart { node: 1 }))),
+            "a different node restarted"
+        );
     }
 }

@@ -2,7 +2,7 @@
 
 use super::class::Injection;
 use super::{Plan, sites};
-use crate::faults::{Fault, LineProperty};
+use crate::faults::{Ending, Fault, LineProperty, Order};
 use crate::support::rng::PerMillion;
 
 /// The limits of a packet's size. A TLS handshake fits into both.
@@ -30,20 +30,28 @@ fn small_mtu(plan: &mut Plan, injection: Injection, end_ms: u64) {
 
     // The fault matters most on the leader.
     if rng.chance(PerMillion::percent(60)) {
-        plan.add(at.saturating_sub(500), Fault::Transfer(node));
+        plan.add(at.saturating_sub(500), Order::Transfer { node });
     }
 
-    let bytes = *rng.pick(&MTU_BYTES);
-    plan.add(at, Fault::Line(node, LineProperty::Mtu, bytes));
-    plan.add(until, Fault::Line(node, LineProperty::Mtu, 0));
+    let property = LineProperty::Mtu;
+    let value = *rng.pick(&MTU_BYTES);
+    plan.add(
+        at,
+        Fault::Line {
+            node,
+            property,
+            value,
+        },
+    );
+    plan.add(until, Ending::RestoreLine { node, property });
 }
 
 /// Slows down the disks of some consecutive nodes. [`Plan::finish`] ends that.
 fn lasting_slow_disks(plan: &mut Plan, injection: Injection, nodes: u64) {
     let Injection { at, node, mut rng } = injection;
     for offset in 0..rng.within(1..=nodes) {
-        let slow_node = 1 + (node + offset) % nodes;
-        let latency_ms = rng.within(400..=1_000);
-        plan.add(at, Fault::LateDisk(slow_node, latency_ms));
+        let node = 1 + (node + offset) % nodes;
+        let sync_ms = rng.within(400..=1_000);
+        plan.add(at, Fault::LateDisk { node, sync_ms });
     }
 }

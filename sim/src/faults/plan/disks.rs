@@ -2,7 +2,7 @@
 
 use super::class::Injection;
 use super::{Plan, sites};
-use crate::faults::{Fault, FileKind};
+use crate::faults::{Ending, Fault, FileKind, Order, Step};
 use crate::support::rng::PerMillion;
 
 /// The time that each of these faults needs before the fault phase ends.
@@ -27,7 +27,7 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
     if let Some(injection) = draw("zeroed logs", 10)
         && plan.at_risk().is_empty()
     {
-        plan.add(injection.at, Fault::ZeroLogEnd(injection.node));
+        plan.add(injection.at, Fault::ZeroLogEnd { node: injection.node });
     }
 }
 
@@ -37,22 +37,22 @@ fn hung_disk(plan: &mut Plan, injection: Injection, end_ms: u64) {
 
     // The fault matters most on the leader.
     if rng.chance(PerMillion::percent(50)) {
-        plan.add(at, Fault::Transfer(node));
+        plan.add(at, Order::Transfer { node });
     }
 
-    plan.add(at + 500, Fault::HangDisk(node));
-    plan.add(until, Fault::SlowDisk(node, false));
+    plan.add(at + 500, Fault::HangDisk { node });
+    plan.add(until, Ending::QuickDisk { node });
 }
 
 /// Fails the next sync of a directory, and adds a step that makes the node sync it.
 fn failed_directory_sync(plan: &mut Plan, injection: Injection) {
     let Injection { at, node, mut rng } = injection;
     let (file, trigger) = match rng.below(4) {
-        0 => (FileKind::Log, Fault::Snapshot(node)),
-        1 => (FileKind::Signed, Fault::Restart(node)),
-        _ => (FileKind::Snapshot, Fault::Snapshot(node)),
+        0 => (FileKind::Log, Step::Order(Order::Snapshot { node })),
+        1 => (FileKind::Signed, Step::Inject(Fault::Restart { node })),
+        _ => (FileKind::Snapshot, Step::Order(Order::Snapshot { node })),
     };
 
-    plan.add(at, Fault::FailDirSync(node, file));
+    plan.add(at, Fault::FailDirSync { node, file });
     plan.add(at, trigger);
 }

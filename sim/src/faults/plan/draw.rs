@@ -2,7 +2,7 @@
 
 use super::class::Bounds;
 use super::{Plan, admin_orders, degraded, disks, extra_classes, sites};
-use crate::faults::{Fault, Loss};
+use crate::faults::{Ending, Fault, Loss, Partition};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The fault classes that a seed enables (swarm testing). Each has probability one half, except
@@ -95,7 +95,7 @@ impl Plan {
             let a = bounds.draw_node(rng);
             let b = bounds.draw_node(rng);
             if a != b {
-                self.add(at, Fault::Reset(a, b));
+                self.add(at, Fault::Reset { node: a, other: b });
             }
         }
 
@@ -104,15 +104,15 @@ impl Plan {
             let longest = *rng.pick(&[1_000, 5_000, 20_000]);
             let ms = rng.within(100..=longest).min(bounds.last_ms - at);
             let node = bounds.draw_node(rng);
-            self.add(at, Fault::Pause(node, ms));
+            self.add(at, Fault::Pause { node, lasts_ms: ms });
         }
 
         let at = bounds.draw_time(rng);
         if swarm.slow_disks {
             let node = bounds.draw_node(rng);
             let until = rng.within(at..=bounds.last_ms);
-            self.add(at, Fault::SlowDisk(node, true));
-            self.add(until, Fault::SlowDisk(node, false));
+            self.add(at, Fault::SlowDisk { node });
+            self.add(until, Ending::QuickDisk { node });
         }
 
         let at = bounds.draw_time(rng);
@@ -120,7 +120,7 @@ impl Plan {
             // The clock jumps by up to an hour, forwards or backwards.
             let ms = i64::try_from(rng.below(7_200_000)).unwrap_or(0) - 3_600_000;
             let node = bounds.draw_node(rng);
-            self.add(at, Fault::Clock(node, ms));
+            self.add(at, Fault::Clock { node, by_ms: ms });
         }
     }
 
@@ -129,8 +129,8 @@ impl Plan {
             let node = bounds.draw_node(rng);
             let at = bounds.draw_time(rng);
             let fault = match rng.below(2) {
-                0 => Fault::FailSync(node),
-                _ => Fault::FailFileSync(node),
+                0 => Fault::FailSync { node },
+                _ => Fault::FailFileSync { node },
             };
             self.add(at, fault);
         }
@@ -145,7 +145,7 @@ impl Plan {
                 let from = bounds.draw_node(rng);
                 let distance = rng.within(1..=peers);
                 let to = 1 + (from - 1 + distance) % bounds.nodes;
-                Fault::OneWay(from, to)
+                Fault::Partition(Partition::OneWay { from, to })
             }
             1 => Fault::IsolateLeader,
             _ => {
@@ -153,12 +153,13 @@ impl Plan {
                 rng.shuffle(&mut ids);
                 let minority = rng.within(1..=peers / 2);
                 ids.truncate(usize::try_from(minority).unwrap_or(1));
-                Fault::Partition(ids.into_iter().collect())
+                let side = ids.into_iter().collect();
+                Fault::Partition(Partition::Split { side })
             }
         };
 
         self.add(at, fault);
-        self.add(bounds.draw_after(rng, at, 500..=20_000), Fault::Heal);
+        self.add(bounds.draw_after(rng, at, 500..=20_000), Ending::Heal);
     }
 
     /// Adds a crash of a random kind, and the restart.
@@ -166,7 +167,7 @@ impl Plan {
         let loss = *rng.pick(&[None, Some(Loss::Everything), Some(Loss::Some), Some(Loss::Some)]);
         let silent = loss.is_some() && rng.chance(PerMillion::percent(50));
         self.add(at, Fault::Crash { node, silent, loss });
-        self.add(restarted, Fault::Start(node));
+        self.add(restarted, Ending::Start { node });
     }
 
     /// Like [`Plan::draw`], with admin operations: membership changes, leader transfers, key rotations and
@@ -195,6 +196,7 @@ impl Plan {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::faults::Step;
 
     #[test]
     fn every_plan_has_a_partition_and_a_crash_and_ends_in_time() {
@@ -209,26 +211,30 @@ mod tests {
             assert!(
                 plan.steps
                     .iter()
-                    .any(|(_, fault)| matches!(fault, Fault::Crash { .. }))
+                    .any(|(_, step)| matches!(step, Step::Inject(Fault::Crash { .. })))
             );
             let mut cut = false;
-            for (_, fault) in &plan.steps {
-                if let Fault::Partition(side) = fault {
+            for (_, step) in &plan.steps {
+                if let Step::Inject(Fault::Partition(Partition::Split { side })) = step {
                     assert!(
                         (1..=2).contains(&side.len()),
-                        "seed {seed}: {fault} leaves no majority"
+                        "seed {seed}: {step} leaves no majority"
                     );
                 }
                 cut |= matches!(
-                    fault,
-                    Fault::Partition(_) | Fault::OneWay(..) | Fault::IsolateLeader | Fault::CornerLeader(_)
+                    step,
+                    Step::Inject(
+                        Fault::Partition(Partition::Split { .. } | Partition::OneWay { .. })
+                            | Fault::IsolateLeader
+                            | Fault::CornerLeader { .. }
+                    )
                 );
             }
             assert!(cut);
             let crashed_at: Vec<u64> = plan
                 .steps
                 .iter()
-                .filter_map(|(at, fault)| matches!(fault, Fault::Crash { .. }).then_some(*at))
+                .filter_map(|(at, step)| matches!(step, Step::Inject(Fault::Crash { .. })).then_some(*at))
                 .collect();
             all_at_once += usize::from(crashed_at.windows(5).any(|w| w[0] == w[4]));
         }

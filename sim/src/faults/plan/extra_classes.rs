@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use super::Plan;
 use super::class::{Bounds, Class};
-use crate::faults::{Fault, LinkKind, Loss};
+use crate::faults::{Ending, Fault, LinkKind, Loss, Order, Partition, Step};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The classes, each with the percentage of the seeds that have it.
@@ -72,21 +72,21 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, bounds: Bounds) {
 /// Cuts some links, so that nodes still reach each other through others.
 fn partial_cut(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let at = bounds.draw_time(rng);
-    let (a, b) = two_nodes(rng, bounds);
-    let fault = match rng.below(3) {
-        0 => Fault::Ring,
-        1 => Fault::Bridge(a),
-        _ => Fault::Cut(a, b),
+    let (node, other) = two_nodes(rng, bounds);
+    let partition = match rng.below(3) {
+        0 => Partition::Ring,
+        1 => Partition::Bridge { node },
+        _ => Partition::Cut { node, other },
     };
 
-    plan.add(at, fault);
-    plan.add(bounds.draw_after(rng, at, 500..=20_000), Fault::Heal);
+    plan.add(at, partition);
+    plan.add(bounds.draw_after(rng, at, 500..=20_000), Ending::Heal);
 }
 
 fn lost_connections(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     for _ in 0..rng.within(1..=6) {
-        let (a, b) = two_nodes(rng, bounds);
-        plan.add(bounds.draw_time(rng), Fault::Lose(a, b));
+        let (node, other) = two_nodes(rng, bounds);
+        plan.add(bounds.draw_time(rng), Fault::Lose { node, other });
     }
 }
 
@@ -98,8 +98,8 @@ fn shattered_network(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     for _ in 0..rng.within(1..=4) {
         let heals = at + rng.within(lasts.clone());
         if at < bounds.end_ms {
-            plan.add(at, Fault::Shatter);
-            plan.add(heals.min(bounds.end_ms), Fault::Heal);
+            plan.add(at, Partition::Shatter);
+            plan.add(heals.min(bounds.end_ms), Ending::Heal);
         }
         at = heals + rng.within(1_500..=4_000);
     }
@@ -111,8 +111,8 @@ fn flapping_node(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let mut at = bounds.draw_time(rng);
 
     for _ in 0..rng.within(3..=8) {
-        plan.add(at.min(bounds.end_ms), Fault::Partition([node].into()));
-        plan.add(bounds.draw_after(rng, at, 100..=800), Fault::Heal);
+        plan.add(at.min(bounds.end_ms), Partition::around(node));
+        plan.add(bounds.draw_after(rng, at, 100..=800), Ending::Heal);
         at += rng.within(1_000..=2_000);
     }
 }
@@ -120,7 +120,7 @@ fn flapping_node(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
 fn stranded_leaders(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let third_ms = (bounds.last_ms - bounds.start_ms) / 3;
     let series = Series {
-        fault: Fault::StrandLeader,
+        fault: |lasts_ms| Fault::StrandLeader { lasts_ms },
         first_ms: bounds.start_ms..=bounds.start_ms + third_ms,
         times: 2..=8,
         lasts_ms: STRANDED_MS,
@@ -141,14 +141,18 @@ fn deaf_follower(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     }
 
     for other in (1..=bounds.nodes).filter(|other| *other != deaf) {
-        plan.add(at, Fault::OneWay(other, deaf));
-        plan.add(purged, Fault::Snapshot(other));
-        plan.add(heals, Fault::OneWay(other, deaf).ends());
+        let cut = Partition::OneWay {
+            from: other,
+            to: deaf,
+        };
+        plan.add(at, cut.clone());
+        plan.add(purged, Order::Snapshot { node: other });
+        plan.add(heals, cut.ends());
     }
 
     // Sometimes the follower crashes while it installs that snapshot.
     if rng.chance(PerMillion::percent(50)) {
-        plan.add(heals, Fault::CrashAtFile(deaf));
+        plan.add(heals, Fault::CrashAtFile { node: deaf });
     }
 }
 
@@ -159,8 +163,8 @@ fn bad_links(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
         let at = bounds.draw_time(rng);
         let until = rng.within(at..=bounds.end_ms);
 
-        plan.add(at, Fault::Link(from, to, kind));
-        plan.add(until, Fault::Link(from, to, LinkKind::Good));
+        plan.add(at, Fault::Link { from, to, kind });
+        plan.add(until, Ending::GoodLink { from, to });
     }
 }
 
@@ -169,8 +173,8 @@ fn slow_node(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let at = bounds.draw_time(rng);
     let until = rng.within(at..=bounds.end_ms);
 
-    plan.add(at, Fault::SlowNode(node, true));
-    plan.add(until, Fault::SlowNode(node, false));
+    plan.add(at, Fault::SlowNode { node });
+    plan.add(until, Ending::QuickNode { node });
 }
 
 /// Crashes either the same node each time or a random one, and restarts it before its peers time out.
@@ -185,7 +189,7 @@ fn crash_loop(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
         }
         let loss = *rng.pick(&[None, Some(Loss::Everything), Some(Loss::Some)]);
         plan.add(at.min(bounds.end_ms), Fault::crash(node, loss));
-        plan.add(bounds.draw_after(rng, at, 1..=300), Fault::Start(node));
+        plan.add(bounds.draw_after(rng, at, 1..=300), Ending::Start { node });
         at += rng.within(200..=2_000);
     }
 }
@@ -194,11 +198,11 @@ fn crashes_at_files(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let mut at = bounds.draw_time(rng);
     for _ in 0..rng.within(2..=6) {
         let node = one_node(rng, bounds);
-        plan.add(at.min(bounds.last_ms), Fault::CrashAtFile(node));
+        plan.add(at.min(bounds.last_ms), Fault::CrashAtFile { node });
 
         // File operations are rare otherwise, so force a snapshot.
         if rng.chance(PerMillion::percent(50)) {
-            plan.add(at.min(bounds.last_ms), Fault::Snapshot(node));
+            plan.add(at.min(bounds.last_ms), Order::Snapshot { node });
         }
         at += rng.within(200..=5_000);
     }
@@ -208,7 +212,7 @@ fn blinking_leaders(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let mut at = bounds.draw_time(rng);
     for _ in 0..rng.within(2..=6) {
         let down_ms = rng.within(1..=400);
-        plan.add(at.min(bounds.end_ms), Fault::BlinkLeader(down_ms));
+        plan.add(at.min(bounds.end_ms), Fault::BlinkLeader { lasts_ms: down_ms });
         at += rng.within(500..=3_000);
     }
 }
@@ -223,14 +227,15 @@ fn late_disks(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let recovers = bounds.draw_after(rng, at, 3_000..=15_000);
 
     for node in ids.into_iter().take(late_count as usize) {
-        plan.add(at, Fault::LateDisk(node, rng.within(latency_ms.clone())));
-        plan.add(recovers, Fault::SlowDisk(node, false));
+        let sync_ms = rng.within(latency_ms.clone());
+        plan.add(at, Fault::LateDisk { node, sync_ms });
+        plan.add(recovers, Ending::QuickDisk { node });
     }
 }
 
 fn hanging_leaders(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let series = Series {
-        fault: Fault::HangLeader,
+        fault: |lasts_ms| Fault::HangLeader { lasts_ms },
         first_ms: bounds.start_ms..=bounds.last_ms,
         times: 1..=3,
         lasts_ms: HANGS_MS,
@@ -244,26 +249,26 @@ fn full_disk(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let at = bounds.draw_time(rng);
     let until = bounds.draw_after(rng, at, 1_000..=10_000);
 
-    plan.add(at, Fault::FullDisk(node, true));
-    plan.add(until, Fault::FullDisk(node, false));
+    plan.add(at, Fault::FullDisk { node });
+    plan.add(until, Ending::FreeDisk { node });
 }
 
 fn damaged_disk(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let (node, other) = two_nodes(rng, bounds);
     let at = bounds.draw_time(rng);
     let damage = match rng.below(6) {
-        0 | 5 => Fault::Rot(node),
-        1 => Fault::Latent(node),
-        2 => Fault::Misdirect(node),
-        3 => Fault::EmptyDisk(node),
-        _ => Fault::WrongDisk(node, other),
+        0 | 5 => Fault::Rot { node },
+        1 => Fault::Latent { node },
+        2 => Fault::Misdirect { node },
+        3 => Fault::EmptyDisk { node },
+        _ => Fault::WrongDisk { node, other },
     };
     plan.add(at, damage);
 
     // Damage is detected when the disk is read, so restart the process.
     let killed = bounds.draw_after(rng, at, 0..=5_000);
     plan.add(killed, Fault::crash(node, None));
-    plan.add(bounds.draw_after(rng, killed, 1..=3_000), Fault::Start(node));
+    plan.add(bounds.draw_after(rng, killed, 1..=3_000), Ending::Start { node });
 }
 
 fn stalled_followers(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
@@ -272,7 +277,7 @@ fn stalled_followers(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
         let stall = rng.pick(&STALLS_MS).clone();
         let ms = rng.within(stall).min(bounds.end_ms.saturating_sub(at));
         if ms > 0 {
-            plan.add(at, Fault::StallFollowers(ms));
+            plan.add(at, Fault::StallFollowers { lasts_ms: ms });
         }
         at += ms + rng.within(2_000..=6_000);
     }
@@ -280,7 +285,7 @@ fn stalled_followers(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
 
 fn restarted_followers(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let series = Series {
-        fault: Fault::RestartFollower,
+        fault: |lasts_ms| Fault::RestartFollower { lasts_ms },
         first_ms: bounds.start_ms..=bounds.last_ms,
         times: 1..=3,
         lasts_ms: RESTARTED_MS,
@@ -308,9 +313,9 @@ fn damaged_archives(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let from = bounds.start_ms + (bounds.last_ms - bounds.start_ms) / 4;
     for _ in 0..rng.within(2..=5) {
         let at = rng.within(from..=bounds.last_ms);
-        plan.add(at, Fault::DamageArchive(node));
+        plan.add(at, Fault::DamageArchive { node });
         if both {
-            plan.add(at, Fault::DamageArchive(other));
+            plan.add(at, Fault::DamageArchive { node: other });
         }
 
         // Data that was already read is cached, so most of it is read again only after a restart.
@@ -318,7 +323,7 @@ fn damaged_archives(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
             let loss = *rng.pick(&[None, Some(Loss::Some)]);
             let killed = bounds.draw_after(rng, at, 0..=3_000);
             plan.add(killed, Fault::crash(node, loss));
-            plan.add(bounds.draw_after(rng, killed, 1..=3_000), Fault::Start(node));
+            plan.add(bounds.draw_after(rng, killed, 1..=3_000), Ending::Start { node });
         }
     }
 }
@@ -332,11 +337,12 @@ fn cornered_leader(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
 
     // The majority's recovery can be checked only if no other fault hinders it, so usually drop all earlier
     // steps, provided that the plan still has a crash.
-    let is_later_crash = |(at, fault): &(u64, Fault)| *at >= until && matches!(fault, Fault::Crash { .. });
+    let is_later_crash =
+        |(at, step): &(u64, Step)| *at >= until && matches!(step, Step::Inject(Fault::Crash { .. }));
     if plan.steps.iter().any(is_later_crash) && rng.chance(PerMillion::percent(70)) {
         plan.steps.retain(|(at, _)| *at >= until);
     }
-    plan.add(bounds.start_ms, Fault::CornerLeader(lasts));
+    plan.add(bounds.start_ms, Fault::CornerLeader { lasts_ms: lasts });
 }
 
 /// A fault that is repeated with pauses in between.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Plan;
-use crate::faults::{Fault, FileKind};
+use crate::faults::{Ending, Fault, FileKind, Partition, Step};
 use crate::support::rng::{PerMillion, Rng};
 
 const START_MS: u64 = 3_000;
@@ -13,8 +13,8 @@ const FILE_LOSS_MS: u64 = 6_000;
 /// When further faults may start: after any `CornerLeader`, which the checkers can judge only while no other
 /// fault is active.
 pub(super) fn start_ms(plan: &Plan) -> u64 {
-    let corners = plan.steps.iter().filter_map(|(at, fault)| match fault {
-        Fault::CornerLeader(ms) => Some(at + ms),
+    let corners = plan.steps.iter().filter_map(|(at, step)| match step {
+        Step::Inject(Fault::CornerLeader { lasts_ms }) => Some(at + lasts_ms),
         _ => None,
     });
     corners.max().unwrap_or(START_MS)
@@ -33,9 +33,11 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
         let at = rng.within(span.clone());
         let ms = rng.within(4_000..=18_000).min(end_ms - at);
         if rng.chance(PerMillion::percent(60)) {
-            plan.add(at, Fault::UndiallableLeader(ms));
+            plan.add(at, Fault::UndiallableLeader { lasts_ms: ms });
         } else {
-            let fault = Fault::Undiallable(rng.within(1..=nodes));
+            let fault = Fault::Undiallable {
+                node: rng.within(1..=nodes),
+            };
             plan.add(at, fault.clone());
             plan.add(at + ms, fault.ends());
         }
@@ -50,7 +52,7 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
 }
 
 /// A minority falls behind. Then another node loses a file and is left alone with that minority.
-fn lost_file(rng: &mut Rng, nodes: u64, at: u64) -> [(u64, Fault); 8] {
+fn lost_file(rng: &mut Rng, nodes: u64, at: u64) -> [(u64, Step); 8] {
     let mut ids: Vec<u64> = (1..=nodes).collect();
     rng.shuffle(&mut ids);
     let node = ids[0];
@@ -58,7 +60,9 @@ fn lost_file(rng: &mut Rng, nodes: u64, at: u64) -> [(u64, Fault); 8] {
     // Two minorities without that node: one misses entries, and the other has them but is cut off when the
     // file is lost.
     let minority = (ids.len() - 1) / 2;
-    let cut = |side: &[u64]| Fault::Partition(BTreeSet::from_iter(side[..minority].iter().copied()));
+    let cut = |side: &[u64]| Partition::Split {
+        side: BTreeSet::from_iter(side[..minority].iter().copied()),
+    };
     let behind = cut(&ids[1..]);
     let ahead = cut(&ids[1 + minority..]);
 
@@ -68,7 +72,10 @@ fn lost_file(rng: &mut Rng, nodes: u64, at: u64) -> [(u64, Fault); 8] {
         _ => FileKind::Log,
     };
     let loss = rng
-        .pick(&[Fault::LoseFile(node, file), Fault::ShortenFile(node, file)])
+        .pick(&[
+            Step::Inject(Fault::LoseFile { node, file }),
+            Step::Inject(Fault::ShortenFile { node, file }),
+        ])
         .clone();
     let lost = at + rng.within(1_500..=3_000);
     let restarted = lost + rng.within(1..=300);
@@ -76,13 +83,13 @@ fn lost_file(rng: &mut Rng, nodes: u64, at: u64) -> [(u64, Fault); 8] {
 
     [
         // A restart begins a new log segment, so that an older one survives the loss.
-        (at, Fault::crash(node, None)),
-        (at + 1, Fault::Start(node)),
-        (at, behind.clone()),
+        (at, Step::Inject(Fault::crash(node, None))),
+        (at + 1, Step::End(Ending::Start { node })),
+        (at, behind.clone().into()),
         (lost, loss),
-        (lost, ahead.clone()),
+        (lost, ahead.clone().into()),
         (lost, behind.ends()),
-        (restarted, Fault::Start(node)),
+        (restarted, Step::End(Ending::Start { node })),
         (healed, ahead.ends()),
     ]
 }
@@ -93,10 +100,26 @@ mod tests {
 
     #[test]
     fn every_hundred_seeds_lose_and_shorten_logs_and_have_undiallable_leaders() {
-        let kinds: [fn(&Fault) -> bool; 3] = [
-            |fault| matches!(fault, Fault::LoseFile(_, FileKind::Log)),
-            |fault| matches!(fault, Fault::ShortenFile(_, FileKind::Log)),
-            |fault| matches!(fault, Fault::UndiallableLeader(_)),
+        let kinds: [fn(&Step) -> bool; 3] = [
+            |step| {
+                matches!(
+                    step,
+                    Step::Inject(Fault::LoseFile {
+                        file: FileKind::Log,
+                        ..
+                    })
+                )
+            },
+            |step| {
+                matches!(
+                    step,
+                    Step::Inject(Fault::ShortenFile {
+                        file: FileKind::Log,
+                        ..
+                    })
+                )
+            },
+            |step| matches!(step, Step::Inject(Fault::UndiallableLeader { .. })),
         ];
         let plans =
             Vec::from_iter((0..2_000).map(|seed| Plan::draw_with_operations(seed, 3 + seed % 5, 30_000)));
@@ -104,7 +127,7 @@ mod tests {
             kinds.map(|is_kind| {
                 plans
                     .iter()
-                    .filter(|plan| plan.steps.iter().any(|(_, fault)| is_kind(fault)))
+                    .filter(|plan| plan.steps.iter().any(|(_, step)| is_kind(step)))
                     .count()
             })
         };

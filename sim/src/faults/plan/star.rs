@@ -4,7 +4,7 @@
 
 use super::Plan;
 use super::class::Bounds;
-use crate::faults::Fault;
+use crate::faults::{Ending, Fault, Order, Partition};
 use crate::support::rng::{PerMillion, Rng};
 
 /// With fewer nodes, a home can be elected, and the usual plans cover that.
@@ -34,7 +34,7 @@ pub(crate) fn draw(seed: u64, nodes: u64, end_ms: u64) -> Option<Plan> {
     // The homes refuse only their peers, because clients that wait for a home would hardly write.
     for &home in &homes {
         for peer in (1..=nodes).filter(|peer| *peer != home) {
-            plan.add(0, Fault::Refuse(peer, home));
+            refuse(&mut plan, peer, home);
         }
     }
 
@@ -49,14 +49,14 @@ pub(crate) fn draw(seed: u64, nodes: u64, end_ms: u64) -> Option<Plan> {
 
     // A slow disk gives the homes more time to get ahead.
     if rng.chance(PerMillion::percent(50)) {
-        plan.add(bounds.start_ms, Fault::SlowDisk(server, true));
-        plan.add(bounds.last_ms, Fault::SlowDisk(server, false));
+        plan.add(bounds.start_ms, Fault::SlowDisk { node: server });
+        plan.add(bounds.last_ms, Ending::QuickDisk { node: server });
     }
 
     for _ in 0..=end_ms / INTERVAL_MS {
         let at = bounds.draw_time(rng);
         if rng.chance(PerMillion::percent(30)) {
-            plan.add(at, Fault::FailSync(server));
+            plan.add(at, Fault::FailSync { node: server });
         } else {
             let restarted = draw_end(rng, at);
             plan.add_crash(rng, server, at, restarted);
@@ -68,7 +68,7 @@ pub(crate) fn draw(seed: u64, nodes: u64, end_ms: u64) -> Option<Plan> {
     let restarted = draw_end(rng, at);
     plan.add_crash(rng, home, at, restarted);
 
-    let partition = Fault::Partition([*rng.pick(&homes)].into());
+    let partition = Partition::around(*rng.pick(&homes));
     let at = bounds.draw_time(rng);
     plan.add(at, partition.clone());
     plan.add(draw_end(rng, at), partition.ends());
@@ -80,6 +80,11 @@ pub(crate) fn draw(seed: u64, nodes: u64, end_ms: u64) -> Option<Plan> {
 
     plan.finish(nodes);
     Some(plan)
+}
+
+/// Makes one node refuse the connections from another for the whole run.
+fn refuse(plan: &mut Plan, from: u64, to: u64) {
+    plan.add(0, Fault::Refuse { from, to });
 }
 
 /// Adds or removes a home, or removes the server, with or without a replacement. The leader must refuse what
@@ -94,32 +99,35 @@ fn change_voters(plan: &mut Plan, rng: &mut Rng, bounds: Bounds, server: u64, ho
     };
 
     match rng.below(5) {
-        0 => plan.add(first_at, Fault::Remove(server)),
-        1 => plan.add(first_at, Fault::Remove(*rng.pick(homes))),
+        0 => plan.add(first_at, Order::Remove { node: server }),
+        1 => {
+            let node = *rng.pick(homes);
+            plan.add(first_at, Order::Remove { node });
+        }
         2 => {
-            plan.add(0, Fault::Refuse(server, joiner));
+            refuse(plan, server, joiner);
             for &home in homes {
-                plan.add(0, Fault::Refuse(home, joiner));
-                plan.add(0, Fault::Refuse(joiner, home));
+                refuse(plan, home, joiner);
+                refuse(plan, joiner, home);
             }
-            plan.add(first_at, Fault::Join(joiner));
-            plan.add(next_time(rng), Fault::Promote(joiner));
+            plan.add(first_at, Order::Join { node: joiner });
+            plan.add(next_time(rng), Order::Promote { node: joiner });
         }
         _ => {
             for &home in homes {
-                plan.add(0, Fault::Refuse(joiner, home));
+                refuse(plan, joiner, home);
             }
-            plan.add(first_at, Fault::Join(joiner));
-            plan.add(next_time(rng), Fault::Promote(joiner));
+            plan.add(first_at, Order::Join { node: joiner });
+            plan.add(next_time(rng), Order::Promote { node: joiner });
 
             // The new server may be down when the old one is to leave.
             let is_down = rng.chance(PerMillion::percent(50));
             if is_down {
                 plan.add(next_time(rng), Fault::crash(joiner, None));
             }
-            plan.add(next_time(rng), Fault::Remove(server));
+            plan.add(next_time(rng), Order::Remove { node: server });
             if is_down {
-                plan.add(next_time(rng), Fault::Start(joiner));
+                plan.add(next_time(rng), Ending::Start { node: joiner });
             }
         }
     }
@@ -130,6 +138,7 @@ mod tests {
     use checkers::consensus::star::Star;
 
     use super::*;
+    use crate::faults::Step;
 
     #[test]
     fn some_seeds_are_stars_to_the_end_and_their_servers_crash_and_fail_to_sync() {
@@ -146,14 +155,22 @@ mod tests {
                 continue;
             };
 
-            let can_dial = |from, to| !plan.steps.contains(&(0, Fault::Refuse(from, to)));
+            let can_dial = |from, to| {
+                !plan
+                    .steps
+                    .contains(&(0, Step::Inject(Fault::Refuse { from, to })))
+            };
             let server = Star::of(&(1..=nodes).collect(), can_dial).expect("a star").server;
-            for (at_ms, fault) in &plan.steps {
-                assert!(*fault != Fault::Heal || *at_ms == 30_000, "seed {seed}");
-                crashes += u64::from(matches!(fault, Fault::Crash { node, .. } if *node == server));
-                failed_syncs += u64::from(*fault == Fault::FailSync(server));
-                joins += u64::from(matches!(fault, Fault::Join(_)));
-                server_removals += u64::from(*fault == Fault::Remove(server));
+            for (at_ms, step) in &plan.steps {
+                assert!(
+                    *step != Step::End(Ending::Heal) || *at_ms == 30_000,
+                    "seed {seed}"
+                );
+                crashes +=
+                    u64::from(matches!(step, Step::Inject(Fault::Crash { node, .. }) if *node == server));
+                failed_syncs += u64::from(*step == Step::Inject(Fault::FailSync { node: server }));
+                joins += u64::from(matches!(step, Step::Order(Order::Join { .. })));
+                server_removals += u64::from(*step == Step::Order(Order::Remove { node: server }));
             }
             stars += 1;
         }

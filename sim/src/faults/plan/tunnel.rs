@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::faults::Fault;
+use crate::faults::{Fault, Order, Step};
 use crate::support::rng::Rng;
 
 /// The smallest cluster in which two nodes are a minority.
@@ -12,7 +12,7 @@ const MTU_BYTES: u64 = 600;
 
 /// The steps that put a minority of at least two nodes behind a tunnel, and let one of them lead. The
 /// minority includes the node that is `faulty` anyway, so that the other site is a healthy majority.
-pub(crate) fn draw(rng: &mut Rng, nodes: u64, faulty: u64) -> [Fault; 2] {
+pub(crate) fn draw(rng: &mut Rng, nodes: u64, faulty: u64) -> [Step; 2] {
     let mut neighbours = Vec::from_iter((1..=nodes).filter(|node| *node != faulty));
     rng.shuffle(&mut neighbours);
     let site_len = rng.within(2..=(nodes - 1) / 2);
@@ -21,5 +21,11 @@ pub(crate) fn draw(rng: &mut Rng, nodes: u64, faulty: u64) -> [Fault; 2] {
     let leader = neighbours[0];
     let mut site = BTreeSet::from_iter(neighbours);
     site.insert(faulty);
-    [Fault::Transfer(leader), Fault::TunnelMtu(site, MTU_BYTES)]
+    [
+        Step::Order(Order::Transfer { node: leader }),
+        Step::Inject(Fault::TunnelMtu {
+            side: site,
+            bytes: MTU_BYTES,
+        }),
+    ]
 }

@@ -1,7 +1,7 @@
 //! The words of `gridseal break` that are no faults of a scenario: what they stand for, or else which faults
 //! come nearest.
 
-use crate::faults::Fault;
+use crate::faults::{Fault, Partition, Step, Target};
 
 /// What `gridseal break slow` adds to each sync.
 const SLOW_SYNC_MS: u64 = 200;
@@ -12,18 +12,28 @@ pub(super) const TRANSLATED: [&str; 3] = ["deaf", "mute", "slow"];
 /// What a word does to a node.
 #[derive(Clone, Copy)]
 pub(super) enum Translation {
-    Node(fn(u64) -> Fault),
+    Node(fn(Target) -> Step<Target>),
     /// One fault for the link from the node to each peer, or to the `other` one.
-    Links(fn(u64, u64) -> Fault),
+    Links(fn(Target, Target) -> Step<Target>),
 }
 
 /// `is_of_link` says whether the step names an `other` node.
 pub(super) fn translation(word: &str, is_of_link: bool) -> Option<Translation> {
     match word {
-        "cut" if !is_of_link => Some(Translation::Node(|node| Fault::Partition([node].into()))),
-        "deaf" => Some(Translation::Links(|node, peer| Fault::OneWay(peer, node))),
-        "mute" => Some(Translation::Links(Fault::OneWay)),
-        "slow" => Some(Translation::Node(|node| Fault::LateDisk(node, SLOW_SYNC_MS))),
+        "cut" if !is_of_link => Some(Translation::Node(|node| Partition::around(node).into())),
+        "deaf" => Some(Translation::Links(|to, from| {
+            Partition::OneWay { from, to }.into()
+        })),
+        "mute" => Some(Translation::Links(|from, to| {
+            Partition::OneWay { from, to }.into()
+        })),
+        "slow" => Some(Translation::Node(|node| {
+            Fault::LateDisk {
+                node,
+                sync_ms: SLOW_SYNC_MS,
+            }
+            .into()
+        })),
         _ => None,
     }
 }

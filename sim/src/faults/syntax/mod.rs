@@ -7,27 +7,28 @@ mod step;
 pub(crate) mod tests;
 mod unknown;
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use self::Arguments::{
     ClockJump, Crash, CrashAtFile, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk,
     SlowLink, Time, Tunnel,
 };
-pub(crate) use self::step::{Step, TimedFault, steps};
+pub(crate) use self::step::{TimedStep, WrittenStep, steps};
 use super::duration::duration;
-use super::{Fault, FileKind, LEADER, LineProperty, LinkKind};
+use super::{Ending, Fault, FileKind, LineProperty, LinkKind, NodeRef, Order, Partition, Step, Target};
 
-/// The fields that a fault takes, and how to build the fault from them.
+/// The fields that a step takes, and how to build the step from them.
 enum Arguments {
-    NoFields(Fault),
-    Time(fn(u64) -> Fault),
-    Node(fn(u64) -> Fault),
-    /// One fault for each named node.
-    Nodes(fn(u64) -> Fault),
-    Pair(fn(u64, u64) -> Fault),
-    Direction(fn(u64, u64) -> Fault),
+    NoFields(Step<Target>),
+    Time(fn(u64) -> Step<Target>),
+    Node(fn(Target) -> Step<Target>),
+    /// One step for each named node.
+    Nodes(fn(Target) -> Step<Target>),
+    Pair(fn(Target, Target) -> Step<Target>),
+    Direction(fn(Target, Target) -> Step<Target>),
     /// The nodes on one side of a partition.
-    Side,
+    Side(fn(BTreeSet<Target>) -> Step<Target>),
     /// The nodes at one end of a tunnel, and its MTU.
     Tunnel,
     /// A crash, which takes the loss of unsynced writes. With `silent`, the machine doesn't reset its
@@ -48,82 +49,153 @@ enum Arguments {
     /// A property of the named nodes' lines, or of all.
     Line(LineProperty),
     /// A kind of file.
-    File(fn(u64, FileKind) -> Fault),
+    File(fn(Target, FileKind) -> Step<Target>),
 }
 
 /// Every fault name and its arguments, except the `end-` forms.
 static NAMES: &[(&str, Arguments)] = &[
-    ("partition", Side),
-    ("one-way", Direction(Fault::OneWay)),
-    ("isolate-leader", NoFields(Fault::IsolateLeader)),
-    ("blink-leader", Time(Fault::BlinkLeader)),
-    ("hang-leader", Time(Fault::HangLeader)),
-    ("stall-followers", Time(Fault::StallFollowers)),
-    ("restart-follower", Time(Fault::RestartFollower)),
-    ("strand-leader", Time(Fault::StrandLeader)),
-    ("corner-leader", Time(Fault::CornerLeader)),
-    ("cut", Pair(Fault::Cut)),
-    ("ring", NoFields(Fault::Ring)),
-    ("shatter", NoFields(Fault::Shatter)),
-    ("bridge", Node(Fault::Bridge)),
-    ("heal", NoFields(Fault::Heal)),
-    ("reset", Pair(Fault::Reset)),
-    ("lose-connections", Pair(Fault::Lose)),
-    ("good-link", Direction(|a, b| Fault::Link(a, b, LinkKind::Good))),
+    ("partition", Side(|side| Partition::Split { side }.into())),
+    (
+        "one-way",
+        Direction(|from, to| Partition::OneWay { from, to }.into()),
+    ),
+    ("isolate-leader", NoFields(Step::Inject(Fault::IsolateLeader))),
+    (
+        "blink-leader",
+        Time(|lasts_ms| Fault::BlinkLeader { lasts_ms }.into()),
+    ),
+    (
+        "hang-leader",
+        Time(|lasts_ms| Fault::HangLeader { lasts_ms }.into()),
+    ),
+    (
+        "stall-followers",
+        Time(|lasts_ms| Fault::StallFollowers { lasts_ms }.into()),
+    ),
+    (
+        "restart-follower",
+        Time(|lasts_ms| Fault::RestartFollower { lasts_ms }.into()),
+    ),
+    (
+        "strand-leader",
+        Time(|lasts_ms| Fault::StrandLeader { lasts_ms }.into()),
+    ),
+    (
+        "corner-leader",
+        Time(|lasts_ms| Fault::CornerLeader { lasts_ms }.into()),
+    ),
+    ("cut", Pair(|node, other| Partition::Cut { node, other }.into())),
+    ("ring", NoFields(Step::Inject(Fault::Partition(Partition::Ring)))),
+    (
+        "shatter",
+        NoFields(Step::Inject(Fault::Partition(Partition::Shatter))),
+    ),
+    ("bridge", Node(|node| Partition::Bridge { node }.into())),
+    ("heal", NoFields(Step::End(Ending::Heal))),
+    ("reset", Pair(|node, other| Fault::Reset { node, other }.into())),
+    (
+        "lose-connections",
+        Pair(|node, other| Fault::Lose { node, other }.into()),
+    ),
+    (
+        "good-link",
+        Direction(|from, to| Ending::GoodLink { from, to }.into()),
+    ),
     ("slow-link", SlowLink),
-    ("lossy-link", Direction(|a, b| Fault::Link(a, b, LinkKind::Lossy))),
+    (
+        "lossy-link",
+        Direction(|from, to| {
+            Fault::Link {
+                from,
+                to,
+                kind: LinkKind::Lossy,
+            }
+            .into()
+        }),
+    ),
     (
         "breaking-link",
-        Direction(|a, b| Fault::Link(a, b, LinkKind::Breaking)),
+        Direction(|from, to| {
+            Fault::Link {
+                from,
+                to,
+                kind: LinkKind::Breaking,
+            }
+            .into()
+        }),
     ),
-    ("kill", Nodes(|node| Fault::crash(node, None))),
+    ("kill", Nodes(|node| Fault::crash(node, None).into())),
     ("crash", Crash { silent: false }),
     ("power-cut", Crash { silent: true }),
-    ("start", Nodes(Fault::Start)),
+    ("start", Nodes(|node| Ending::Start { node }.into())),
     ("pause", Pause),
-    ("slow-node", Nodes(|node| Fault::SlowNode(node, true))),
-    ("quick-node", Nodes(|node| Fault::SlowNode(node, false))),
-    ("fail-sync", Nodes(Fault::FailSync)),
-    ("fail-file-sync", Nodes(Fault::FailFileSync)),
+    ("slow-node", Nodes(|node| Fault::SlowNode { node }.into())),
+    ("quick-node", Nodes(|node| Ending::QuickNode { node }.into())),
+    ("fail-sync", Nodes(|node| Fault::FailSync { node }.into())),
+    (
+        "fail-file-sync",
+        Nodes(|node| Fault::FailFileSync { node }.into()),
+    ),
     ("crash-at-file", CrashAtFile),
-    ("crash-at-change", NoFields(Fault::CrashAtChange)),
+    ("crash-at-change", NoFields(Step::Inject(Fault::CrashAtChange))),
     ("slow-disk", SlowDisk),
-    ("quick-disk", Nodes(|node| Fault::SlowDisk(node, false))),
-    ("full-disk", Nodes(|node| Fault::FullDisk(node, true))),
-    ("free-disk", Nodes(|node| Fault::FullDisk(node, false))),
-    ("rot", Nodes(Fault::Rot)),
-    ("latent", Nodes(Fault::Latent)),
-    ("misdirect", Nodes(Fault::Misdirect)),
-    ("damage-archive", Nodes(Fault::DamageArchive)),
-    ("empty-disk", Nodes(Fault::EmptyDisk)),
-    ("wrong-disk", Pair(Fault::WrongDisk)),
-    ("restart", Nodes(Fault::Restart)),
-    ("newer-build", Nodes(|node| Fault::NewerBuild(node, true))),
-    ("current-build", Nodes(|node| Fault::NewerBuild(node, false))),
-    ("join", Nodes(Fault::Join)),
-    ("promote", Nodes(Fault::Promote)),
-    ("remove", Nodes(Fault::Remove)),
-    ("remove-leader", NoFields(Fault::RemoveLeader)),
-    ("rotate-key", Nodes(Fault::RotateKey)),
-    ("transfer", Node(Fault::Transfer)),
-    ("snapshot", Nodes(Fault::Snapshot)),
+    ("quick-disk", Nodes(|node| Ending::QuickDisk { node }.into())),
+    ("full-disk", Nodes(|node| Fault::FullDisk { node }.into())),
+    ("free-disk", Nodes(|node| Ending::FreeDisk { node }.into())),
+    ("rot", Nodes(|node| Fault::Rot { node }.into())),
+    ("latent", Nodes(|node| Fault::Latent { node }.into())),
+    ("misdirect", Nodes(|node| Fault::Misdirect { node }.into())),
+    (
+        "damage-archive",
+        Nodes(|node| Fault::DamageArchive { node }.into()),
+    ),
+    ("empty-disk", Nodes(|node| Fault::EmptyDisk { node }.into())),
+    (
+        "wrong-disk",
+        Pair(|node, other| Fault::WrongDisk { node, other }.into()),
+    ),
+    ("restart", Nodes(|node| Fault::Restart { node }.into())),
+    ("newer-build", Nodes(|node| Fault::NewerBuild { node }.into())),
+    (
+        "current-build",
+        Nodes(|node| Ending::CurrentBuild { node }.into()),
+    ),
+    ("join", Nodes(|node| Order::Join { node }.into())),
+    ("promote", Nodes(|node| Order::Promote { node }.into())),
+    ("remove", Nodes(|node| Order::Remove { node }.into())),
+    ("remove-leader", NoFields(Step::Order(Order::RemoveLeader))),
+    ("rotate-key", Nodes(|node| Order::RotateKey { node }.into())),
+    ("transfer", Node(|node| Order::Transfer { node }.into())),
+    ("snapshot", Nodes(|node| Order::Snapshot { node }.into())),
     ("clock-jump", ClockJump),
-    ("undiallable", Nodes(Fault::Undiallable)),
-    ("undiallable-leader", Time(Fault::UndiallableLeader)),
+    ("undiallable", Nodes(|node| Fault::Undiallable { node }.into())),
+    (
+        "undiallable-leader",
+        Time(|lasts_ms| Fault::UndiallableLeader { lasts_ms }.into()),
+    ),
     ("round-trip", Line(LineProperty::RoundTrip)),
     ("packet-loss", Line(LineProperty::PacketLoss)),
     ("bandwidth", Line(LineProperty::Bandwidth)),
     ("mtu", Line(LineProperty::Mtu)),
-    ("lose-file", File(Fault::LoseFile)),
-    ("shorten-file", File(Fault::ShortenFile)),
-    ("hang-disk", Nodes(Fault::HangDisk)),
-    ("fail-dir-sync", File(Fault::FailDirSync)),
-    ("zero-log-end", Nodes(Fault::ZeroLogEnd)),
-    ("smooth", NoFields(Fault::Smooth)),
+    (
+        "lose-file",
+        File(|node, file| Fault::LoseFile { node, file }.into()),
+    ),
+    (
+        "shorten-file",
+        File(|node, file| Fault::ShortenFile { node, file }.into()),
+    ),
+    ("hang-disk", Nodes(|node| Fault::HangDisk { node }.into())),
+    (
+        "fail-dir-sync",
+        File(|node, file| Fault::FailDirSync { node, file }.into()),
+    ),
+    ("zero-log-end", Nodes(|node| Fault::ZeroLogEnd { node }.into())),
+    ("smooth", NoFields(Step::End(Ending::Smooth))),
     ("tunnel-mtu", Tunnel),
-    ("refuse", Direction(Fault::Refuse)),
-    ("no-call-backs", Nodes(Fault::NoCallBacks)),
-    ("wrong", Nodes(Fault::Wrong)),
+    ("refuse", Direction(|from, to| Fault::Refuse { from, to }.into())),
+    ("no-call-backs", Nodes(|node| Fault::NoCallBacks { node }.into())),
+    ("wrong", Nodes(|node| Fault::Wrong { node }.into())),
 ];
 
 /// The prefix that turns a partition's name into the step that ends only that partition.
@@ -151,7 +223,7 @@ impl Arguments {
             NoFields(_) => "",
             Time(_) => "for",
             Node(_) => "node",
-            Nodes(_) | Side => "node or nodes",
+            Nodes(_) | Side(_) => "node or nodes",
             Pair(_) => "node, other",
             Direction(_) => "from, to",
             SlowLink => "from, to, by",
@@ -163,66 +235,89 @@ impl Arguments {
         }
     }
 
-    /// Whether some values of these fields give this fault, which names these `nodes`.
-    fn can_build(&self, fault: &Fault, nodes: &[u64]) -> bool {
-        match (self, nodes) {
-            (NoFields(known), _) => known == fault,
-            (Time(build), _) => fault.lasts().is_some_and(|ms| build(ms) == *fault),
-            (Node(build) | Nodes(build), [node]) => build(*node) == *fault,
-            (Pair(build) | Direction(build), [a, b]) => build(*a, *b) == *fault,
-            (Crash { silent: expected }, _) => {
-                matches!(fault, Fault::Crash { silent, loss: Some(_), .. } if silent == expected)
-            }
-            (Line(property), _) => matches!(fault, Fault::Line(_, set, _) if set == property),
-            (File(build), [node]) => match fault {
-                Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) | Fault::FailDirSync(_, file) => {
-                    build(*node, *file) == *fault
-                }
-                _ => false,
-            },
-            (Side, _) => matches!(fault, Fault::Partition(_)),
-            (Tunnel, _) => matches!(fault, Fault::TunnelMtu(..)),
-            (CrashAtFile, _) => matches!(fault, Fault::CrashAtFile(_) | Fault::CrashAtFileKind(..)),
-            (Pause, _) => matches!(fault, Fault::Pause(..)),
-            (SlowDisk, _) => matches!(fault, Fault::SlowDisk(_, true) | Fault::LateDisk(..)),
-            (SlowLink, _) => matches!(fault, Fault::Link(.., LinkKind::Slow | LinkKind::Delayed(_))),
-            (ClockJump, _) => matches!(fault, Fault::Clock(..)),
+    /// Whether some values of these fields give this step, which names these `nodes`.
+    fn can_build(&self, step: &Step<Target>, nodes: &[Target]) -> bool {
+        match (self, nodes, step) {
+            (NoFields(known), ..) => known == step,
+            (Time(build), ..) => step.lasts().is_some_and(|ms| build(ms) == *step),
+            (Node(build) | Nodes(build), [node], _) => build(*node) == *step,
+            (Pair(build) | Direction(build), [a, b], _) => build(*a, *b) == *step,
+            (Side(build), ..) => build(nodes.iter().copied().collect()) == *step,
+            (Line(property), [node], _) => step
+                .line_value()
+                .is_some_and(|(_, value)| Step::line(*node, *property, value) == *step),
+            (_, _, Step::Inject(fault)) => self.can_build_fault(fault),
+            _ => false,
+        }
+    }
+
+    /// The part of [`Arguments::can_build`] for the fields that only faults have.
+    fn can_build_fault(&self, fault: &Fault<Target>) -> bool {
+        match (self, fault) {
+            (
+                Crash { silent: expected },
+                Fault::Crash {
+                    silent,
+                    loss: Some(_),
+                    ..
+                },
+            ) => silent == expected,
+            (
+                File(build),
+                Fault::LoseFile { node, file }
+                | Fault::ShortenFile { node, file }
+                | Fault::FailDirSync { node, file },
+            ) => build(*node, *file) == Step::Inject(fault.clone()),
+            (Tunnel, Fault::TunnelMtu { .. })
+            | (CrashAtFile, Fault::CrashAtFile { .. } | Fault::CrashAtFileKind { .. })
+            | (Pause, Fault::Pause { .. })
+            | (SlowDisk, Fault::SlowDisk { .. } | Fault::LateDisk { .. })
+            | (
+                SlowLink,
+                Fault::Link {
+                    kind: LinkKind::Slow | LinkKind::Delayed(_),
+                    ..
+                },
+            )
+            | (ClockJump, Fault::Clock { .. }) => true,
             _ => false,
         }
     }
 }
 
-impl Fault {
-    /// The fault's name in scenario files.
+impl<N: NodeRef> Step<N> {
+    /// The step's name in scenario files.
     pub fn name(&self) -> &'static str {
-        let fault = self.effect();
-        let nodes = fault.nodes();
+        let step = self.effect();
+        let nodes = step.targets();
 
-        // `Fault::Ends` has no entry and counts as a heal.
-        let known = NAMES.iter().find(|(_, takes)| takes.can_build(fault, &nodes));
+        // `Ending::HealOne` has no entry and counts as a heal.
+        let known = NAMES.iter().find(|(_, takes)| takes.can_build(&step, &nodes));
         known.map_or("heal", |(name, _)| name)
     }
 
-    /// Formats the fault as a step of a scenario file, without the `[[fault]]` header.
-    pub(crate) fn to_step(&self, at_ms: u64) -> String {
-        if let Fault::Ends(cut) = self {
-            let step = cut.to_step(at_ms);
-            return step.replacen("do = \"", &format!("do = \"{END_PREFIX}"), 1);
+    /// Formats it as an entry of a scenario file, without the `[[fault]]` header.
+    pub(crate) fn to_toml(&self, at_ms: u64) -> String {
+        match self {
+            Step::End(Ending::HealOne(fault)) => Step::Inject(fault.clone()).write(at_ms, END_PREFIX),
+            Step::OnLeader { step, lasts_ms } => {
+                let lasts = lasts_ms.map(|ms| format!("for = \"{}\"\n", duration(ms)));
+                step.write(at_ms, "") + &lasts.unwrap_or_default()
+            }
+            _ => self.write(at_ms, ""),
         }
-        if let Fault::OnLeader(fault, lasts_ms) = self {
-            let lasts = lasts_ms.map(|ms| format!("for = \"{}\"\n", duration(ms)));
-            return fault.to_step(at_ms).replace(&LEADER.to_string(), "\"leader\"")
-                + &lasts.unwrap_or_default();
-        }
+    }
 
-        let mut out = format!("at = \"{}\"\ndo = \"{}\"\n", duration(at_ms), self.name());
-        let mut add = |field: &str, value: &dyn std::fmt::Display| {
+    /// Writes the time, the name after a `prefix`, and the fields.
+    fn write(&self, at_ms: u64, prefix: &str) -> String {
+        let mut out = format!("at = \"{}\"\ndo = \"{prefix}{}\"\n", duration(at_ms), self.name());
+        let mut add = |field: &str, value: &str| {
             // Writing to a string can't fail.
             let _ = writeln!(out, "{field} = {value}");
         };
 
-        match &self.nodes()[..] {
-            side if self.names_side() => add("nodes", &format!("{side:?}")),
+        match &Vec::from_iter(self.targets().into_iter().map(Target::to_toml))[..] {
+            side if self.names_side() => add("nodes", &format!("[{}]", side.join(", "))),
             [from, to] if self.names_direction() => {
                 add("from", from);
                 add("to", to);
@@ -243,19 +338,29 @@ impl Fault {
         out
     }
 
-    /// The name and the text of the field that this fault has besides its nodes and its duration, if any.
+    /// The name and the text of the field that this step has besides its nodes and its duration, if any.
     fn detail_field(&self) -> Option<(&'static str, String)> {
-        match self {
-            Fault::Line(_, property, value) => Some(("by", property.format(*value))),
-            Fault::LoseFile(_, file)
-            | Fault::ShortenFile(_, file)
-            | Fault::FailDirSync(_, file)
-            | Fault::CrashAtFileKind(_, file) => Some(("file", file.dir().into())),
-            Fault::TunnelMtu(_, bytes) => Some(("by", LineProperty::Mtu.format(*bytes))),
-            Fault::LateDisk(_, ms) | Fault::Link(.., LinkKind::Delayed(ms)) => Some(("by", duration(*ms))),
-            Fault::Clock(_, ms) => {
-                let sign = if *ms < 0 { "-" } else { "" };
-                Some(("by", format!("{sign}{}", duration(ms.unsigned_abs()))))
+        let fault = match self {
+            Step::Inject(fault) => fault,
+            Step::End(Ending::RestoreLine { property, .. }) => return Some(("by", property.format(0))),
+            _ => return None,
+        };
+
+        match fault {
+            Fault::Line { property, value, .. } => Some(("by", property.format(*value))),
+            Fault::LoseFile { file, .. }
+            | Fault::ShortenFile { file, .. }
+            | Fault::FailDirSync { file, .. }
+            | Fault::CrashAtFileKind { file, .. } => Some(("file", file.dir().into())),
+            Fault::TunnelMtu { bytes, .. } => Some(("by", LineProperty::Mtu.format(*bytes))),
+            Fault::LateDisk { sync_ms: ms, .. }
+            | Fault::Link {
+                kind: LinkKind::Delayed(ms),
+                ..
+            } => Some(("by", duration(*ms))),
+            Fault::Clock { by_ms, .. } => {
+                let sign = if *by_ms < 0 { "-" } else { "" };
+                Some(("by", format!("{sign}{}", duration(by_ms.unsigned_abs()))))
             }
             Fault::Crash { loss: Some(loss), .. } => Some(("loses", format!("{loss:?}").to_lowercase())),
             _ => None,

@@ -14,8 +14,8 @@ use std::ops::Range;
 use checkers::consensus::lasting::Period;
 use checkers::evidence::Evidence;
 
-use crate::faults::Fault;
 use crate::faults::moments::Moments;
+use crate::faults::{Ending, Fault, Order, Step};
 use crate::support::trace::{self, Origin};
 
 /// Successful syncs that are faster than this are not recorded.
@@ -25,14 +25,14 @@ const SLOW_SYNC_MS: u64 = 20;
 #[derive(Clone, Debug, PartialEq)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub(crate) enum EventKind {
-    /// A fault was injected.
-    Fault(Fault),
+    /// A step was performed. It is never a [`Step::OnLeader`].
+    Step(Step),
     /// The node that [`Fault::IsolateLeader`] isolated.
     Aimed(u64),
-    /// The node that the admin removes for [`Fault::RemoveLeader`].
+    /// The node that the admin removes for [`Order::RemoveLeader`].
     Removes(u64),
-    /// A [`Fault::OnLeader`] found this leader. The fault with that node's id follows.
-    Resolved(Fault, u64),
+    /// A [`Step::OnLeader`] found this leader. The fault with that node's id follows.
+    Resolved(Step, u64),
     /// The fault phase ends.
     Quiet,
     /// A process starts.
@@ -85,7 +85,7 @@ pub(crate) enum EventKind {
     Missed {
         /// When the fault was due, in virtual milliseconds.
         due_ms: u64,
-        fault: Fault,
+        step: Step,
         why: &'static str,
     },
     /// The quantity that an expectation is about was measured.
@@ -241,8 +241,8 @@ impl Timeline {
     pub(crate) fn faults(&self) -> BTreeMap<&'static str, u64> {
         let mut counts = BTreeMap::new();
         for event in &self.events {
-            if let EventKind::Fault(fault) = &event.what {
-                *counts.entry(fault.name()).or_default() += 1;
+            if let EventKind::Step(step) = &event.what {
+                *counts.entry(step.name()).or_default() += 1;
             }
         }
         counts
@@ -252,7 +252,7 @@ impl Timeline {
     pub(crate) fn nodes(&self, founders: u64) -> Vec<u64> {
         let mut nodes: BTreeSet<u64> = (1..=founders).collect();
         nodes.extend(self.events.iter().filter_map(|event| match event.what {
-            EventKind::Fault(Fault::Join(node)) => Some(node),
+            EventKind::Step(Step::Order(Order::Join { node })) => Some(node),
             _ => None,
         }));
         nodes.into_iter().collect()
@@ -335,11 +335,13 @@ pub(crate) fn cuts(events: &[Event]) -> Vec<Cut> {
     for event in events {
         // An ending step closes only the oldest of several equal partitions.
         let ended_positions = match &event.what {
-            EventKind::Quiet | EventKind::Fault(Fault::Heal) => 0..open.len(),
-            EventKind::Fault(Fault::Ends(ended)) => match open.iter().position(|cut| cut.fault == **ended) {
-                Some(oldest) => oldest..oldest + 1,
-                None => 0..0,
-            },
+            EventKind::Quiet | EventKind::Step(Step::End(Ending::Heal)) => 0..open.len(),
+            EventKind::Step(Step::End(Ending::HealOne(ended))) => {
+                match open.iter().position(|cut| cut.fault == *ended) {
+                    Some(oldest) => oldest..oldest + 1,
+                    None => 0..0,
+                }
+            }
             _ => 0..0,
         };
         let ended = open.drain(ended_positions);
@@ -350,7 +352,7 @@ pub(crate) fn cuts(events: &[Event]) -> Vec<Cut> {
 
         let (fault, leader) = match &event.what {
             EventKind::Aimed(leader) => (Fault::IsolateLeader, Some(*leader)),
-            EventKind::Fault(fault) if fault.cuts() => (fault.clone(), None),
+            EventKind::Step(step @ Step::Inject(fault)) if step.cuts() => (fault.clone(), None),
             _ => continue,
         };
         open.push(Cut {
@@ -407,7 +409,7 @@ pub(crate) fn add(at_ms: u64, who: Origin, what: EventKind) {
             if let (Origin::Node(node), EventKind::Up) = (who, &what) {
                 timeline.begun.push((node, at_ms));
             }
-            if let EventKind::Fault(Fault::Wrong(node)) = what {
+            if let EventKind::Step(Step::Inject(Fault::Wrong { node })) = what {
                 WRONG.with_borrow_mut(|wrong| wrong.insert(node));
             }
             timeline.events.push(Event { at_ms, who, what });
@@ -420,9 +422,9 @@ pub(crate) fn wrong_nodes() -> BTreeSet<u64> {
     WRONG.with_borrow(Clone::clone)
 }
 
-/// Returns the leader that the `nth` occurrence of a [`Fault::OnLeader`] found, counting from 0, if it has
+/// Returns the leader that the `nth` occurrence of a [`Step::OnLeader`] found, counting from 0, if it has
 /// found one yet.
-pub(crate) fn resolved(step: &Fault, nth: usize) -> Option<u64> {
+pub(crate) fn resolved(step: &Step, nth: usize) -> Option<u64> {
     CURRENT.with(|current| {
         let current = current.borrow();
         let mut leaders = current
@@ -467,7 +469,7 @@ pub(crate) fn is_undisturbed(cursor: &mut usize) -> bool {
         let disturbs = |event: &Event| {
             matches!(
                 event.what,
-                EventKind::Fault(..) | EventKind::Up | EventKind::Role { .. }
+                EventKind::Step(..) | EventKind::Up | EventKind::Role { .. }
             )
         };
         !timeline.events.iter().skip(from).any(disturbs)
@@ -527,7 +529,7 @@ mod tests {
         sync(SLOW_SYNC_MS - 1, false);
         sync(1, true);
         trace::enter(9, Origin::World);
-        note(EventKind::Fault(Fault::Heal));
+        note(EventKind::Step(Step::End(Ending::Heal)));
         trace::end();
         let timeline = end();
         assert_eq!(timeline.events.len(), 3);

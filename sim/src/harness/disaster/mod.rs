@@ -28,7 +28,7 @@ use crate::clients::workload::roster::Roster;
 use crate::clients::workload::{Options, Trader, record_attempt};
 use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
-use crate::faults::{Fault, Plan};
+use crate::faults::{Ending, Fault, Plan, Step};
 use crate::harness::cluster::ClusterSetup;
 use crate::outcome::Report;
 use crate::scenario::mix::initial_rules;
@@ -72,7 +72,7 @@ pub(crate) fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result
     let rough = rng.chance(PerMillion::percent(70));
     let mut plan = Plan::draw(seed, nodes, duration_ms);
     plan.steps
-        .retain(|(_, fault)| rough && is_partition_or_crash(fault));
+        .retain(|(_, step)| rough && is_partition_or_crash(step));
 
     let rules = initial_rules(seed);
     let case = RunSpec {
@@ -110,8 +110,8 @@ pub(crate) fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result
         .collect();
 
     while !world.clients_done() && world.now_ms() < duration_ms + LIMIT_MS {
-        for fault in std::mem::take(&mut site.borrow_mut().requested) {
-            world.schedule(world.now_ms(), fault);
+        for step in std::mem::take(&mut site.borrow_mut().requested) {
+            world.schedule(world.now_ms(), step);
         }
         world.step()?;
     }
@@ -155,17 +155,13 @@ fn conclude(site: &mut Site, at_ms: u64, failure: Option<String>, report: &mut R
     }
 }
 
-fn is_partition_or_crash(fault: &Fault) -> bool {
-    fault.cuts()
+fn is_partition_or_crash(step: &Step) -> bool {
+    step.cuts()
         || matches!(
-            fault,
-            Fault::IsolateLeader
-                | Fault::Heal
-                | Fault::Ends(_)
-                | Fault::Reset(..)
-                | Fault::Crash { .. }
-                | Fault::Start(_)
-                | Fault::Pause(..)
+            step,
+            Step::Inject(
+                Fault::IsolateLeader | Fault::Reset { .. } | Fault::Crash { .. } | Fault::Pause { .. }
+            ) | Step::End(Ending::Heal | Ending::HealOne(_) | Ending::Start { .. })
         )
 }
 

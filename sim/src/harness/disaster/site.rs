@@ -19,7 +19,7 @@ use super::certificates::{Certificates, Certified};
 use super::market::Market;
 use crate::env::disk::SimDisk;
 use crate::env::host::Machine;
-use crate::faults::Fault;
+use crate::faults::Step;
 use crate::harness::cluster::{ClusterSetup, LastRecorded};
 use crate::harness::dishonest::REFUSED;
 use crate::support::rng::Rng;
@@ -52,7 +52,7 @@ pub(super) struct Site {
     /// The gateway of each node's latest process.
     pub(super) gateways: BTreeMap<NodeId, Gateway>,
     /// Faults that the operator has requested and that are not scheduled yet.
-    pub(super) requested: Vec<Fault>,
+    pub(super) requested: Vec<Step>,
     pub(super) certificates: Certificates,
     pub(super) market: Market,
     /// The number of processes that stopped because a peer was in a later generation.

@@ -430,11 +430,6 @@ impl Observer {
         (conclusion, self.with_own_evidence(&evidence))
     }
 
-    /// What the checkers have examined, for a run that is not concluded.
-    pub(crate) fn evidence(&self) -> Evidence {
-        self.with_own_evidence(&self.watch.evidence())
-    }
-
     /// Combines the monitor's evidence with that of the observer's own checks.
     fn with_own_evidence(&self, of_monitor: &Evidence) -> Evidence {
         let mut evidence = Evidence::default();

@@ -8,9 +8,9 @@ use server::byzantine::Misbehaviour;
 use super::Observer;
 use crate::clients::workload::roster;
 use crate::env::world::World;
-use crate::faults::Fault;
 use crate::faults::shortage::SoundVoters;
 use crate::faults::timeline::{self, EventKind};
+use crate::faults::{Fault, Step};
 use crate::harness::cluster::Shared;
 use crate::scenario::RunSpec;
 use crate::support::trace::Origin;
@@ -71,7 +71,7 @@ impl Observer {
 
         let soundness = &mut self.soundness;
         timeline::read_new(&mut soundness.cursor, |event| match (&event.what, event.who) {
-            (EventKind::Fault(Fault::Wrong(node)), _) => {
+            (EventKind::Step(Step::Inject(Fault::Wrong { node })), _) => {
                 self.corrupt_ledgers.insert(*node);
                 self.dishonest.insert(*node);
                 self.watch.distrust_ledger(*node);

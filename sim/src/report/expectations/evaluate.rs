@@ -6,9 +6,9 @@ use std::ops::Range;
 use checkers::wording::{self, counted, list};
 use server::byzantine::ByzantineConfig;
 
-use crate::faults::Fault;
 use crate::faults::moments::Moments;
 use crate::faults::timeline::{Event, EventKind, Role, Topology};
+use crate::faults::{Order, Step};
 use crate::report::client_write::Write;
 use crate::report::roles::{Leader, RoleInTerm, Roles};
 use crate::report::verdict::Verdict;
@@ -136,7 +136,7 @@ pub(super) fn check_all_certified(case: &RunSpec, events: &[Event]) -> Verdict {
     }
 
     let damaged = BTreeSet::from_iter(events.iter().filter_map(|event| match &event.what {
-        EventKind::Fault(fault) => fault.damages(),
+        EventKind::Step(step) => step.damages(),
         _ => None,
     }));
     let has_corrupt_ledger = |node: &u64| case.corrupt.get(node).is_some_and(ByzantineConfig::is_of_ledger);
@@ -193,10 +193,10 @@ fn final_members(case: &RunSpec, events: &[Event]) -> BTreeSet<u64> {
     let mut members: BTreeSet<u64> = (1..=case.nodes).collect();
     for event in events {
         match event.what {
-            EventKind::Fault(Fault::Join(node)) => {
+            EventKind::Step(Step::Order(Order::Join { node })) => {
                 members.insert(node);
             }
-            EventKind::Fault(Fault::Remove(node)) | EventKind::Removes(node) => {
+            EventKind::Step(Step::Order(Order::Remove { node })) | EventKind::Removes(node) => {
                 members.remove(&node);
             }
             _ => {}
@@ -328,7 +328,11 @@ mod tests {
         let judge = |index: u64, head: u64| {
             let events = [
                 topology(0, &[], &[]),
-                event(1, Origin::World, EventKind::Fault(Fault::Remove(3))),
+                event(
+                    1,
+                    Origin::World,
+                    EventKind::Step(Step::Order(Order::Remove { node: 3 })),
+                ),
                 event(2, Origin::Node(1), newest_block(9, 1)),
                 event(3, Origin::Node(1), EventKind::Certified(9, 9)),
                 event(3, Origin::Node(2), EventKind::Certified(9, 9)),

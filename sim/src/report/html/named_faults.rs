@@ -22,7 +22,11 @@ impl From<&Span> for NamedFault {
         NamedFault {
             lasts: span.lasts.clone(),
             description: span.describe(),
-            labels: span.faults.iter().map(text::label).collect(),
+            labels: span
+                .faults
+                .iter()
+                .map(|fault| text::label(&fault.clone().into()))
+                .collect(),
         }
     }
 }

@@ -238,7 +238,7 @@ impl Canvas {
         self.bar(self.quiet_ms, self.end_ms, 4.0, self.bottom - 4.0, "#f1f2f4", "");
         let mut heading = "final checks".to_owned();
         let mut later = timeline.events.iter().filter(|event| event.at_ms > self.quiet_ms);
-        if later.any(|event| matches!(&event.what, EventKind::Fault(fault) if !fault.is_ending())) {
+        if later.any(|event| matches!(&event.what, EventKind::Step(step) if !step.is_ending())) {
             heading += ", with the simulator's own faults";
         }
         // Align the heading to the right, so that it stays in the picture however short the final checks are.
@@ -492,7 +492,7 @@ impl Canvas {
         for Cut { lasts, fault, leader } in cuts(&timeline.events) {
             let nodes = match (leader, &fault) {
                 (Some(leader), _) => vec![leader],
-                (_, Fault::Ring | Fault::Bridge(_) | Fault::Shatter) => self.nodes.clone(),
+                (_, Fault::Partition(partition)) if partition.affects_all_nodes() => self.nodes.clone(),
                 _ => fault.nodes(),
             };
             let leader_suffix = leader.map_or(String::new(), |leader| format!(": n{leader}"));
@@ -607,18 +607,18 @@ impl Canvas {
             let (text, title) = match &event.what {
                 _ if !self.window.contains(&event.at_ms) => continue,
                 // The steps that heal all faults at the end are represented by the start of the final checks.
-                EventKind::Fault(_) if event.at_ms == quiet => continue,
-                EventKind::Fault(fault) if previous.as_ref() == Some(&(event.at_ms, fault.clone())) => {
+                EventKind::Step(_) if event.at_ms == quiet => continue,
+                EventKind::Step(step) if previous.as_ref() == Some(&(event.at_ms, step.clone())) => {
                     continue;
                 }
-                EventKind::Fault(fault) => {
-                    previous = Some((event.at_ms, fault.clone()));
+                EventKind::Step(step) => {
+                    previous = Some((event.at_ms, step.clone()));
                     let origin = if event.at_ms > quiet {
                         " (final checks)"
                     } else {
                         ""
                     };
-                    (label(fault), format!("{fault}{origin}"))
+                    (label(step), format!("{step}{origin}"))
                 }
                 _ => continue,
             };
@@ -626,7 +626,7 @@ impl Canvas {
             // A character is about six pixels wide.
             let width = 6.0 * to_f64(text.chars().count() as u64) + 10.0;
             // A step that ends a fault needs no label, because the picture shows its effect.
-            let ends_fault = matches!(&event.what, EventKind::Fault(fault) if fault.is_ending());
+            let ends_fault = matches!(&event.what, EventKind::Step(step) if step.is_ending());
             let has_label = !ends_fault && x + width <= LEFT_MARGIN + self.width + 20.0;
             let row = (0..LABEL_ROWS)
                 .find(|row| self.row_ends[*row] < x)

@@ -14,9 +14,9 @@ use server::byzantine::{ByzantineConfig, Misbehaviour};
 use super::log_timeline;
 use super::text::findings::Detail;
 use crate::action_logs::Recording;
-use crate::faults::Fault;
 use crate::faults::moments::{Moments, seconds};
 use crate::faults::timeline::{AttemptResult, Event, EventKind, NodePhase, Role};
+use crate::faults::{Fault, Partition, Step};
 use crate::outcome::Report;
 use crate::report::assessment::Assessment;
 use crate::report::related::Line;
@@ -83,7 +83,7 @@ fn fault_summary(report: &Report) -> String {
     for event in &report.timeline.events {
         match &event.what {
             EventKind::Quiet => break,
-            EventKind::Fault(fault) if !fault.is_ending() => *kinds.entry(fault.name()).or_default() += 1,
+            EventKind::Step(step) if !step.is_ending() => *kinds.entry(step.name()).or_default() += 1,
             _ => {}
         }
     }
@@ -187,8 +187,8 @@ pub(super) fn timeline_lines(case: &RunSpec, report: &Report) -> Vec<Line> {
     for event in &report.timeline.events {
         let suffix = match (&event.what, event.who) {
             // The steps that heal all faults at the end share the single line for `Quiet`.
-            (EventKind::Fault(_), _) if quiet_ms == Some(event.at_ms) => continue,
-            (EventKind::Fault(_), _) if quiet_ms.is_some_and(|quiet_ms| quiet_ms < event.at_ms) => {
+            (EventKind::Step(_), _) if quiet_ms == Some(event.at_ms) => continue,
+            (EventKind::Step(_), _) if quiet_ms.is_some_and(|quiet_ms| quiet_ms < event.at_ms) => {
                 " (final checks)".to_owned()
             }
             // Each leader of a term is listed once. In openraft a vote is for a term and a node, and the
@@ -215,7 +215,7 @@ pub(super) fn timeline_lines(case: &RunSpec, report: &Report) -> Vec<Line> {
             (EventKind::Quiet, _) if case.has_log_forger() => continue,
             (EventKind::Stopped(_), Origin::Node(_))
             | (
-                EventKind::Fault(_)
+                EventKind::Step(_)
                 | EventKind::Aimed(_)
                 | EventKind::Removes(_)
                 | EventKind::Resolved(..)
@@ -339,14 +339,14 @@ fn request_summary(events: &[Event]) -> String {
 }
 
 /// Returns a short label for a fault in the HTML timeline.
-pub(crate) fn label(fault: &Fault) -> String {
-    let separator = match fault {
-        _ if fault.names_direction() => "→",
-        Fault::Cut(..) => "–",
+pub(crate) fn label(step: &Step) -> String {
+    let separator = match step {
+        _ if step.names_direction() => "→",
+        Step::Inject(Fault::Partition(Partition::Cut { .. })) => "–",
         _ => " ",
     };
-    let nodes: Vec<String> = fault.nodes().iter().map(|node| format!("n{node}")).collect();
-    let label = format!("{} {}", fault.name().replace('-', " "), nodes.join(separator));
+    let nodes: Vec<String> = step.nodes().iter().map(|node| format!("n{node}")).collect();
+    let label = format!("{} {}", step.name().replace('-', " "), nodes.join(separator));
     label.trim_end().to_owned()
 }
 
@@ -376,7 +376,11 @@ mod tests {
                 },
             ),
             event(4_100, Origin::Clients, attempt("c1-7", AttemptResult::Done)),
-            event(5_000, Origin::World, EventKind::Fault(Fault::crash(1, None))),
+            event(
+                5_000,
+                Origin::World,
+                EventKind::Step(Step::Inject(Fault::crash(1, None))),
+            ),
             event(5_000, n1, EventKind::Down),
             event(7_500, n1, EventKind::Up),
             event(9_000, Origin::Clients, attempt("c1-8", AttemptResult::NoResponse)),

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use checkers::wording::counted;
 
 use super::{Measurement, last_ms};
-use crate::faults::Fault;
 use crate::faults::timeline::{Event, EventKind, Topology};
+use crate::faults::{Ending, Step};
 use crate::report::availability::Wait;
 use crate::report::roles::{Leader, Roles};
 
@@ -81,8 +81,12 @@ pub(in crate::report) fn longest_without_leader(events: &[Event], faults_end_ms:
 /// The automatic heal at the end doesn't count as one of the scenario's heals.
 fn last_heal_ms(events: &[Event], duration_ms: u64) -> Option<u64> {
     let before_end = events.iter().take_while(|event| event.at_ms < duration_ms);
-    let heals =
-        before_end.filter(|event| matches!(event.what, EventKind::Fault(Fault::Heal | Fault::Ends(_))));
+    let heals = before_end.filter(|event| {
+        matches!(
+            event.what,
+            EventKind::Step(Step::End(Ending::Heal | Ending::HealOne(_)))
+        )
+    });
     heals.map(|event| event.at_ms).last()
 }
 

@@ -119,16 +119,16 @@ pub(super) struct InjectedStep {
 
 pub(super) fn injected_steps(events: &[Event], until_ms: u64) -> Vec<InjectedStep> {
     let missed = Vec::from_iter(events.iter().filter_map(|event| match &event.what {
-        EventKind::Missed { due_ms, fault, .. } => Some((*due_ms, fault)),
+        EventKind::Missed { due_ms, step, .. } => Some((*due_ms, step)),
         _ => None,
     }));
 
     let early = events.iter().take_while(|event| event.at_ms < until_ms);
     let steps = early.filter_map(|event| match &event.what {
-        EventKind::Fault(fault) if !missed.contains(&(event.at_ms, fault)) => Some(InjectedStep {
+        EventKind::Step(step) if !missed.contains(&(event.at_ms, step)) => Some(InjectedStep {
             at_ms: event.at_ms,
-            description: fault.to_string(),
-            begins_fault: !fault.is_ending(),
+            description: step.to_string(),
+            begins_fault: !step.is_ending(),
         }),
         EventKind::Stopped(_) => Some(InjectedStep {
             at_ms: event.at_ms,
@@ -144,8 +144,8 @@ pub(super) fn injected_steps(events: &[Event], until_ms: u64) -> Vec<InjectedSte
 mod tests {
     use super::EventKind::{TickConfirmed, TickSent};
     use super::*;
-    use crate::faults::Fault;
     use crate::faults::timeline::AttemptResult::{self, Done, NoResponse, Refused};
+    use crate::faults::{Fault, Partition};
     use crate::support::trace::Origin;
 
     /// The longest outage of writes with these starts, ends and results, as far as it was known at 60 s.
@@ -200,11 +200,10 @@ mod tests {
 
     #[test]
     fn a_missed_fault_is_no_step() {
-        let fault = Fault::CrashAtChange;
-        let injected = EventKind::Fault(fault.clone());
+        let injected = EventKind::Step(Fault::CrashAtChange.into());
         let missed = EventKind::Missed {
             due_ms: 1_000,
-            fault,
+            step: Fault::CrashAtChange.into(),
             why: "",
         };
         let who = Origin::World;
@@ -216,7 +215,7 @@ mod tests {
 
     fn waits(fault_ms: u64) -> Vec<(u64, u64, bool)> {
         let mut events = [
-            (fault_ms, EventKind::Fault(Fault::Shatter)),
+            (fault_ms, EventKind::Step(Partition::Shatter.into())),
             (10, TickSent(10)),
             (90, TickConfirmed(10)),
             (100, TickSent(100)),

@@ -2,9 +2,9 @@
 
 use super::End::{Never, Unseen, Within};
 use super::*;
-use crate::faults::Fault;
 use crate::faults::timeline::AttemptResult::{Done, NoResponse};
 use crate::faults::timeline::{AttemptResult, EventKind, Role, Timeline};
+use crate::faults::{Ending, Partition, Step};
 use crate::outcome::awaited_seal::AwaitedSeal;
 use crate::report::test_events::{attempt, newest_block, topology};
 use crate::scenario::RunSpec;
@@ -18,11 +18,11 @@ fn at(at_ms: u64, node: u64, what: EventKind) -> Event {
     Event { at_ms, who, what }
 }
 
-fn fault(at_ms: u64, fault: Fault) -> Event {
+fn fault(at_ms: u64, step: impl Into<Step>) -> Event {
     Event {
         at_ms,
         who: Origin::World,
-        what: EventKind::Fault(fault),
+        what: EventKind::Step(step.into()),
     }
 }
 
@@ -103,7 +103,7 @@ fn a_response_is_awaited_in_full_and_giving_up_is_not_one() {
 #[test]
 fn an_outage_lasts_from_the_first_waiting_write_to_the_next_confirmation() {
     let measure = |events: &[Event]| {
-        let start = [write(0, 700, Done), fault(1_000, Fault::Ring)];
+        let start = [write(0, 700, Done), fault(1_000, Partition::Ring)];
         writes(&run(&[&start, events].concat()), DURATION_MS)
     };
 
@@ -122,13 +122,13 @@ fn an_outage_lasts_from_the_first_waiting_write_to_the_next_confirmation() {
 
     let second_fault = [
         write(3_995, 8_000, NoResponse),
-        fault(4_000, Fault::Shatter),
+        fault(4_000, Partition::Shatter),
         write(8_000, 8_010, Done),
     ];
     let detail = measure(&second_fault).unwrap().detail;
     assert_eq!(
         detail,
-        format!("that was after the step at 4s ({})", Fault::Shatter)
+        format!("that was after the step at 4s ({})", <Partition>::Shatter)
     );
 }
 
@@ -153,7 +153,7 @@ fn a_block_waits_until_any_node_has_its_certificate_or_a_later_one() {
 #[test]
 fn only_the_blocks_from_before_the_end_count_and_one_must_follow_the_fault() {
     let measure = |events: &[Event]| {
-        let events = run(&[events, &[fault(1_000, Fault::Ring)]].concat());
+        let events = run(&[events, &[fault(1_000, Partition::Ring)]].concat());
         certificates(&events, None, DURATION_MS)
     };
 
@@ -169,7 +169,7 @@ fn only_the_blocks_from_before_the_end_count_and_one_must_follow_the_fault() {
 #[test]
 fn a_shorter_wait_without_an_end_leaves_the_longest_finished_but_inconclusive() {
     let events = [
-        fault(1_000, Fault::Ring),
+        fault(1_000, Partition::Ring),
         block(2_000, 1, 3),
         certified(5_000, 3),
         block(8_990, 1, 4),
@@ -250,8 +250,8 @@ fn the_wait_for_a_leader_counts_from_the_last_heal_of_the_scenario() {
     let role = |at_ms, node, role| at(at_ms, node, EventKind::Role { role, term: 2 });
     let events = [
         at(0, 1, topology(3, &[], &[])),
-        fault(5_000, Fault::Heal),
-        fault(DURATION_MS, Fault::Heal),
+        fault(5_000, Ending::Heal),
+        fault(DURATION_MS, Ending::Heal),
         role(6_000, 1, Role::Leads),
         role(11_000, 2, Role::Follows),
     ];

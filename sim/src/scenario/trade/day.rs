@@ -10,7 +10,7 @@ use super::{EPOCH_INTERVAL_MS, FaultOnClock};
 use crate::faults::clock::{Clock, LimitOnClock, is_time_of_day, read_day_value, read_times};
 use crate::faults::duration::read_duration;
 use crate::faults::moments::Moments;
-use crate::faults::syntax::Step;
+use crate::faults::syntax::WrittenStep;
 use crate::scenario::mistake::Mistake;
 
 const NEEDS_DAY: &str = "needs the scenario's day; add `day = 2025-07-01` and `time_zone = \"Europe/Vienna\"` with your own values";
@@ -107,7 +107,7 @@ pub(super) fn required<'a>(day: Option<&'a Day>, what: &str) -> Result<&'a Day, 
 }
 
 /// Returns a fault's step with its times in virtual time.
-pub(crate) fn to_virtual_step(day: Option<&Day>, step: &Step) -> Result<Step, String> {
+pub(crate) fn to_virtual_step(day: Option<&Day>, step: &WrittenStep) -> Result<WrittenStep, String> {
     if !is_time_of_day(&step.at.0) {
         return Ok(step.clone());
     }
@@ -126,7 +126,7 @@ pub(crate) fn to_virtual_limit(day: Option<&Day>, sentence: &str) -> Result<Opti
 
 /// Describes a step if its length is on the day's clock. `in_virtual_time` is the result of
 /// [`to_virtual_step`].
-pub(crate) fn fault_on_clock(step: &Step, in_virtual_time: &Step) -> Option<FaultOnClock> {
+pub(crate) fn fault_on_clock(step: &WrittenStep, in_virtual_time: &WrittenStep) -> Option<FaultOnClock> {
     if !is_time_of_day(&step.at.0) {
         return None;
     }

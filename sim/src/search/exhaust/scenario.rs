@@ -9,7 +9,7 @@ use checkers::consensus::situation::{MAX_SYNC_MS, certificates_ms};
 use super::topology::{NodeFault, Topology};
 use crate::community;
 use crate::faults::moments::Moments;
-use crate::faults::{Fault, LineProperty};
+use crate::faults::{Fault, LineProperty, Order, Partition, Step};
 use crate::harness::cluster::ClusterSetup;
 use crate::scenario::mix::Operation;
 use crate::scenario::timing::{ClusterFile, limits_percent};
@@ -216,18 +216,41 @@ impl Template {
             end_ms = end_ms.max(start_ms + self.degraded_ms());
         }
         let mut case = self.case.clone();
-        let mut faults = Vec::from_iter(topology.cuts().map(|(a, b)| Fault::Cut(a, b)));
-        faults.extend(topology.one_way().map(|(from, to)| Fault::OneWay(from, to)));
-        faults.extend(topology.refused.iter().map(|&(from, to)| Fault::Refuse(from, to)));
-        faults.extend(topology.fault.map(|(fault, node)| match fault {
+        let cuts = topology
+            .cuts()
+            .map(|(node, other)| Partition::Cut { node, other });
+        let one_way = topology
+            .one_way()
+            .map(|(from, to)| Partition::OneWay { from, to });
+        let refusals = topology
+            .refused
+            .iter()
+            .map(|&(from, to)| Fault::Refuse { from, to });
+        let of_node = topology.fault.map(|(fault, node)| match fault {
             NodeFault::Dead => Fault::crash(node, None),
-            NodeFault::Paused => Fault::Pause(node, end_ms - start_ms),
-            NodeFault::Undiallable => Fault::Undiallable(node),
-            NodeFault::Hung => Fault::HangDisk(node),
-            NodeFault::Slow => Fault::LateDisk(node, MAX_SYNC_MS),
-            NodeFault::Mtu => Fault::Line(node, LineProperty::Mtu, MTU_BYTES),
-        }));
-        case.steps = vec![(start_ms / 2, Fault::Transfer(topology.leader))];
+            NodeFault::Paused => Fault::Pause {
+                node,
+                lasts_ms: end_ms - start_ms,
+            },
+            NodeFault::Undiallable => Fault::Undiallable { node },
+            NodeFault::Hung => Fault::HangDisk { node },
+            NodeFault::Slow => Fault::LateDisk {
+                node,
+                sync_ms: MAX_SYNC_MS,
+            },
+            NodeFault::Mtu => Fault::Line {
+                node,
+                property: LineProperty::Mtu,
+                value: MTU_BYTES,
+            },
+        });
+        let partitions = cuts.chain(one_way).map(Fault::Partition);
+        let faults = Vec::from_iter(partitions.chain(refusals).chain(of_node).map(Step::Inject));
+
+        let transfer = Order::Transfer {
+            node: topology.leader,
+        };
+        case.steps = vec![(start_ms / 2, transfer.into())];
         case.steps
             .extend(faults.iter().map(|fault| (start_ms, fault.clone())));
         case.duration_ms = end_ms;
@@ -235,12 +258,8 @@ impl Template {
             // A program must end by `duration`. One that waits out the partition gets all of its own time
             // afterwards.
             case.duration_ms += self.case.duration_ms;
-            case.steps.extend(
-                faults
-                    .iter()
-                    .filter_map(Fault::undone_by)
-                    .map(|end| (end_ms, end)),
-            );
+            case.steps
+                .extend(faults.iter().filter_map(Step::undone_by).map(|end| (end_ms, end)));
         }
         for program in &mut case.programs {
             program.start_ms = Some(start_ms + PROGRAM_DELAY_MS + program.start_ms.unwrap_or(0));

@@ -163,7 +163,7 @@ impl FaultFreeRuns {
             rough: false,
             ..case.clone()
         };
-        fault_free.steps.retain(|(_, fault)| fault.is_order());
+        fault_free.steps.retain(|(_, step)| step.is_order());
         fault_free.expect.retain(|expect| expect.broken().is_none());
         if let Some((_, has_passed)) = self.results.iter().find(|(known, _)| *known == fault_free) {
             return Ok(*has_passed);

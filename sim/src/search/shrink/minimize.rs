@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use ledger::state::rules_version::NEWEST;
 
-use crate::faults::syntax::{self, TimedFault};
-use crate::faults::{Fault, schedule};
+use crate::faults::syntax::{self, TimedStep};
+use crate::faults::{Ending, Fault, Partition, Step, schedule};
 use crate::scenario::RunSpec;
 use crate::scenario::mix::{Kind, Operation};
 use crate::scenario::trade::EPOCH_INTERVAL_MS;
@@ -60,7 +60,7 @@ struct Shrinker<'a> {
     /// The candidates that didn't fail. Each round proposes many of them again.
     rejected: Vec<RunSpec>,
     /// The faults that could not be shortened any further.
-    shortest: Vec<TimedFault>,
+    shortest: Vec<TimedStep>,
 }
 
 impl Shrinker<'_> {
@@ -91,11 +91,11 @@ impl Shrinker<'_> {
         self.try_candidate(what, candidate)
     }
 
-    fn faults(&self) -> Vec<TimedFault> {
+    fn faults(&self) -> Vec<TimedStep> {
         schedule::faults(&self.case.steps)
     }
 
-    fn try_faults(&mut self, what: &str, faults: &[TimedFault]) -> bool {
+    fn try_faults(&mut self, what: &str, faults: &[TimedStep]) -> bool {
         self.try_edit(what, |case| set_faults(case, faults))
     }
 
@@ -103,9 +103,9 @@ impl Shrinker<'_> {
     fn try_replacing(
         &mut self,
         what: &str,
-        faults: &mut [TimedFault],
+        faults: &mut [TimedStep],
         position: usize,
-        new: TimedFault,
+        new: TimedStep,
     ) -> bool {
         let old = std::mem::replace(&mut faults[position], new);
         let still_fails = self.try_faults(what, faults);
@@ -142,7 +142,7 @@ impl Shrinker<'_> {
     /// A generated plan has dozens of steps that end nothing.
     fn remove_idle_endings(&mut self) {
         let mut faults = self.faults();
-        faults.retain(|timed| !timed.fault.is_ending() || timed.fault == Fault::Smooth);
+        faults.retain(|timed| !timed.step.is_ending() || timed.step == Step::End(Ending::Smooth));
         self.try_faults("fewer steps", &faults);
     }
 
@@ -151,7 +151,7 @@ impl Shrinker<'_> {
         let (kept, removable): (Vec<_>, Vec<_>) = self
             .faults()
             .into_iter()
-            .partition(|timed| timed.fault == Fault::Smooth && self.case.rough);
+            .partition(|timed| timed.step == Step::End(Ending::Smooth) && self.case.rough);
         minimize(removable, |remaining| {
             self.try_faults("fewer faults", &[remaining, &kept].concat())
         });
@@ -165,7 +165,8 @@ impl Shrinker<'_> {
         self.try_edit("perfect links", |case| case.rough = false);
         self.try_edit("no Byzantine node", |case| {
             case.corrupt.clear();
-            case.steps.retain(|(_, fault)| !matches!(fault, Fault::Wrong(_)));
+            case.steps
+                .retain(|(_, step)| !matches!(step, Step::Inject(Fault::Wrong { .. })));
         });
         self.try_edit("no adoption of the newest rules", |case| {
             case.mix.adopts_newest = false;
@@ -191,15 +192,15 @@ impl Shrinker<'_> {
                     case.nodes = nodes;
                     let joiners = case.joiners();
                     case.steps
-                        .retain_mut(|(_, fault)| fit_to_cluster(fault, nodes, &joiners));
+                        .retain_mut(|(_, step)| fit_to_cluster(step, nodes, &joiners));
                     let tolerated_faulty = RunSpec::tolerated_faulty(nodes);
                     let byzantine = std::mem::take(&mut case.corrupt).into_iter();
                     case.corrupt = byzantine
                         .filter(|(node, _)| *node <= nodes)
                         .take(tolerated_faulty)
                         .collect();
-                    case.steps.retain(|(_, fault)| match fault {
-                        Fault::Wrong(node) => case.corrupt.contains_key(node),
+                    case.steps.retain(|(_, step)| match step {
+                        Step::Inject(Fault::Wrong { node }) => case.corrupt.contains_key(node),
                         _ => true,
                     });
                 })
@@ -221,12 +222,12 @@ impl Shrinker<'_> {
     fn simplify_crashes(&mut self) {
         let mut faults = self.faults();
         for position in 0..faults.len() {
-            if let Fault::Crash {
+            if let Step::Inject(Fault::Crash {
                 node, loss: Some(_), ..
-            } = faults[position].fault
+            }) = faults[position].step
             {
-                let kill = TimedFault {
-                    fault: Fault::crash(node, None),
+                let kill = TimedStep {
+                    step: Step::Inject(Fault::crash(node, None)),
                     ..faults[position].clone()
                 };
                 self.try_replacing("a milder fault", &mut faults, position, kill);
@@ -248,7 +249,7 @@ impl Shrinker<'_> {
             }
             let from_ms = original.at_ms;
             let between = |at_ms: u64, until_ms: u64| {
-                TimedFault {
+                TimedStep {
                     at_ms,
                     ..original.clone()
                 }
@@ -297,7 +298,7 @@ impl Shrinker<'_> {
     }
 }
 
-fn set_faults(case: &mut RunSpec, faults: &[TimedFault]) {
+fn set_faults(case: &mut RunSpec, faults: &[TimedStep]) {
     let honest_at_first = case.wrong_from_ms();
     case.steps = syntax::steps(faults);
 
@@ -345,16 +346,15 @@ fn furthest(mut times_ms: &[u64], mut still_fails: impl FnMut(u64) -> bool) -> O
 
 /// Whether a fault still applies to a cluster of `nodes` founders and these `joiners`. Removes nodes that no
 /// longer exist from a partition.
-fn fit_to_cluster(fault: &mut Fault, nodes: u64, joiners: &BTreeSet<u64>) -> bool {
+fn fit_to_cluster(step: &mut Step, nodes: u64, joiners: &BTreeSet<u64>) -> bool {
     let exists = |node: &u64| *node <= nodes || joiners.contains(node);
-    match fault {
-        Fault::Partition(side) | Fault::TunnelMtu(side, _) => {
-            side.retain(exists);
-            !side.is_empty() && u64::try_from(side.len()).is_ok_and(|n| n < nodes)
-        }
-        Fault::Ends(cut) => fit_to_cluster(cut, nodes, joiners),
-        other => other.nodes().iter().all(exists),
+    if let Step::Inject(fault) | Step::End(Ending::HealOne(fault)) = step
+        && let Fault::Partition(Partition::Split { side }) | Fault::TunnelMtu { side, .. } = fault
+    {
+        side.retain(exists);
+        return !side.is_empty() && u64::try_from(side.len()).is_ok_and(|n| n < nodes);
     }
+    step.nodes().iter().all(exists)
 }
 
 /// Removes chunks of `items`, largest first, whenever `still_fails` accepts the remaining items.
@@ -380,13 +380,14 @@ mod tests {
     use server::byzantine::{ByzantineConfig, Misbehaviour};
 
     use super::*;
+    use crate::faults::Order;
     use crate::scenario::Mix;
 
     #[test]
     fn shrinking_keeps_only_what_the_failure_needs() {
         let case = RunSpec::of_seed(3, 5, 30_000);
         assert!(case.steps.len() > 8);
-        let crash = Fault::crash(2, None);
+        let crash = Step::Inject(Fault::crash(2, None));
         let mut steps = case.steps.clone();
         steps.push((3_123, crash.clone()));
         steps.sort_by_key(|(at_ms, _)| *at_ms);
@@ -403,7 +404,7 @@ mod tests {
             candidate
                 .steps
                 .iter()
-                .find(|(_, fault)| *fault == crash)
+                .find(|(_, step)| *step == crash)
                 .filter(|_| needed)
                 .map(|_| 40_000)
         };
@@ -425,7 +426,7 @@ mod tests {
         let [timed] = &schedule::faults(&minimized.steps)[..] else {
             panic!("{:?}", minimized.steps);
         };
-        assert_eq!(timed.fault, crash);
+        assert_eq!(timed.step, crash);
         assert!(
             timed.length_ms(minimized.duration_ms) <= Some(GRID_MS),
             "{timed:?}"
@@ -460,7 +461,7 @@ mod tests {
         let case = RunSpec::parse("s.toml", text).unwrap();
         let time_of = |case: &RunSpec, node: u64| {
             let mut faults = schedule::faults(&case.steps).into_iter();
-            let timed = faults.find(|timed| timed.fault.nodes() == [node])?;
+            let timed = faults.find(|timed| timed.step.nodes() == [node])?;
             Some(timed.at_ms..timed.at_ms + timed.length_ms(case.duration_ms)?)
         };
 
@@ -483,9 +484,15 @@ mod tests {
 
         let minimized = minimize_case(case.clone(), 8_000, 0, &mut fails);
         let expected = [
-            (3_400, Fault::crash(1, None)),
-            (3_400, Fault::Pause(2, 1_200)),
-            (4_600, Fault::Start(1)),
+            (3_400, Step::Inject(Fault::crash(1, None))),
+            (
+                3_400,
+                Step::Inject(Fault::Pause {
+                    node: 2,
+                    lasts_ms: 1_200,
+                }),
+            ),
+            (4_600, Step::End(Ending::Start { node: 1 })),
         ];
         assert_eq!(minimized.steps, expected);
         assert!(
@@ -503,14 +510,30 @@ mod tests {
 
     #[test]
     fn faults_are_adapted_to_smaller_clusters() {
-        let mut partition = Fault::Partition([1, 5].into());
+        let mut partition = Step::from(Partition::Split { side: [1, 5].into() });
         let none = BTreeSet::new();
         assert!(fit_to_cluster(&mut partition, 3, &none));
-        assert_eq!(partition, Fault::Partition([1].into()));
-        assert!(!fit_to_cluster(&mut Fault::Partition([4, 5].into()), 3, &none));
-        assert!(!fit_to_cluster(&mut Fault::OneWay(1, 4), 3, &none));
-        assert!(fit_to_cluster(&mut Fault::Heal, 1, &none));
-        assert!(fit_to_cluster(&mut Fault::Promote(6), 3, &[6].into()));
-        assert!(!fit_to_cluster(&mut Fault::Promote(5), 3, &[6].into()));
+        assert_eq!(partition, Step::from(Partition::around(1)));
+        assert!(!fit_to_cluster(
+            &mut Step::from(Partition::Split { side: [4, 5].into() }),
+            3,
+            &none
+        ));
+        assert!(!fit_to_cluster(
+            &mut Step::from(Partition::OneWay { from: 1, to: 4 }),
+            3,
+            &none
+        ));
+        assert!(fit_to_cluster(&mut Step::End(Ending::Heal), 1, &none));
+        assert!(fit_to_cluster(
+            &mut Step::Order(Order::Promote { node: 6 }),
+            3,
+            &[6].into()
+        ));
+        assert!(!fit_to_cluster(
+            &mut Step::Order(Order::Promote { node: 5 }),
+            3,
+            &[6].into()
+        ));
     }
 }

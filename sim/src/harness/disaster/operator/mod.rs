@@ -26,7 +26,7 @@ use super::site::{self, SharedSite};
 use crate::clients::workload::genesis::{key, node_key, peer, public};
 use crate::clients::workload::http::Http;
 use crate::env::disk::SimDisk;
-use crate::faults::Fault;
+use crate::faults::{Ending, Fault, Partition, Step};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 
@@ -112,8 +112,10 @@ impl Operator {
         // Copy first, so that the entries which are committed during the partition are missing from the
         // copies too.
         let copies = self.copies(restored);
-        let cut = Fault::Partition(lagging.iter().copied().collect());
-        self.site.borrow_mut().requested.push(cut.clone());
+        let cut = Partition::Split {
+            side: lagging.iter().copied().collect(),
+        };
+        self.site.borrow_mut().requested.push(cut.clone().into());
         self.pause(2_000..=4_000).await;
 
         let newest: Vec<NodeId> = nodes
@@ -375,7 +377,7 @@ impl Operator {
             let mut site = self.site.borrow_mut();
             site.kept_down.insert(*node);
             site.gateways.remove(node);
-            site.requested.push(Fault::crash(*node, None));
+            site.requested.push(Step::Inject(Fault::crash(*node, None)));
         }
         sleep(Duration::from_millis(5)).await;
     }
@@ -385,8 +387,10 @@ impl Operator {
         for node in nodes {
             let mut site = self.site.borrow_mut();
             if site.kept_down.remove(node) {
-                site.requested
-                    .extend([Fault::crash(*node, None), Fault::Start(*node)]);
+                site.requested.extend([
+                    Step::Inject(Fault::crash(*node, None)),
+                    Step::End(Ending::Start { node: *node }),
+                ]);
             }
         }
         sleep(Duration::from_millis(5)).await;

@@ -1,6 +1,6 @@
 //! The faults that `--steps` injects, and the scenario of each.
 
-use crate::faults::{Fault, Loss};
+use crate::faults::{Fault, Loss, Partition, Step};
 use crate::scenario::RunSpec;
 
 /// How long a fault lasts with the default timing, which is long enough for several elections.
@@ -57,10 +57,10 @@ impl StepFault {
         format!("{}-at-{at_ms}ms", self.name())
     }
 
-    fn faults(self, nodes: u64) -> Vec<Fault> {
-        let power_cut = |node| Fault::power_cut(node, Loss::Everything);
+    fn faults(self, nodes: u64) -> Vec<Step> {
+        let power_cut = |node| Step::Inject(Fault::power_cut(node, Loss::Everything));
         match self {
-            StepFault::CutOff(node) => vec![Fault::Partition([node].into())],
+            StepFault::CutOff(node) => vec![Step::from(Partition::around(node))],
             StepFault::PowerCut(node) => vec![power_cut(node)],
             StepFault::Blackout => (1..=nodes).map(power_cut).collect(),
         }
@@ -73,7 +73,7 @@ impl StepFault {
         let begins = faults.iter().map(|fault| (at_ms, fault.clone()));
         let ends = faults
             .iter()
-            .filter_map(Fault::undone_by)
+            .filter_map(Step::undone_by)
             .map(|end| (until_ms, end));
 
         RunSpec {
