@@ -66,6 +66,19 @@ fn the_second_seller_steps_in_whatever_the_compression() {
 }
 
 #[test]
+fn the_oracle_replays_a_community_without_a_market_or_a_program() {
+    let output = hollow(SCENARIO).sim("scenario noon.toml --json", 0);
+    let result: serde_json::Value = serde_json::from_str(output.lines().next().unwrap()).unwrap();
+
+    let guarantees = result["guarantees"].as_array().unwrap();
+    for name in ["oracle", "replay"] {
+        let guarantee = guarantees.iter().find(|guarantee| guarantee["what"] == name);
+        assert_eq!(guarantee.expect(name)["status"], "met");
+    }
+    assert!(result["agreement"]["deliveries_compared"].as_u64() > Some(0));
+}
+
+#[test]
 fn the_final_seal_waits_for_the_values_of_the_member_that_is_cut_off() {
     let on_clock = |limit| format!("final seals within {limit} on the community's clock");
     let keys = format!("nodes = 3\nexpect = {:?}", [on_clock("2m"), on_clock("15m")]);

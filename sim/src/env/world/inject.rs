@@ -592,7 +592,7 @@ impl World {
     /// Damages one of the [`World::damageable`] files, preferring one that was also damaged on another node.
     fn damage_archive(&mut self, node: u64) {
         let files = self.damageable(node);
-        debug_assert!(!files.is_empty(), "`inject` skips the fault without such a file");
+        debug_assert!(!files.is_empty(), "`perform` skips the fault without such a file");
 
         let referenced_names = match self.nodes.iter().find(|host| host.id() == node) {
             Some(host) => retention::of_newest_snapshot(host.disk()),

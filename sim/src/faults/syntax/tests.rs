@@ -92,7 +92,11 @@ fn every_variant_is_read_from_a_scenario_and_written_back() {
     }
 
     for (name, step) in all {
-        assert_eq!(step.name(), name, "`can_build` must recognise {step:?}");
+        assert_eq!(
+            step.name(),
+            name,
+            "`Arguments::can_build` must recognise {step:?}"
+        );
         assert_eq!(
             read(&step.to_toml(1_000)),
             step,
