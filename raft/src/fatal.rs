@@ -81,7 +81,7 @@ impl<T> FatalOnPanic<T> {
     /// Like [`Self::lock`], for a task that may have to wait long. It waits off the executor, so that
     /// heartbeats continue.
     pub(crate) fn lock_off_executor(&self) -> FatalOnPanicGuard<'_, T> {
-        let wait = || crate::threads::block_in_place(|| self.value.lock());
+        let wait = || threads::block_in_place(|| self.value.lock());
         let value = self.value.try_lock().unwrap_or_else(wait);
         FatalOnPanicGuard { value, of: self }
     }

@@ -56,7 +56,6 @@ mod status;
 pub mod tap;
 #[cfg(test)]
 mod testing;
-mod threads;
 mod tls;
 mod transport;
 mod types;
@@ -78,7 +77,6 @@ pub use replica::{DamagedSnapshot, FailingVoters, LeaderLink, Replica, StartOpti
 pub use service::{NoService, Service};
 pub use state_machine::{Capture, Committed, Encode, Payload, RestoreError, StateMachine};
 pub use status::{Role, Status};
-pub use threads::{Priority, block_in_place, block_in_place_if, spawn_background};
 pub use tls::{KeyRegistry, NodeKey, PeerTls};
 pub use transport::{Candidacy, Quarantine, Rejection, is_quorum};
 pub use types::PeerAddr;

@@ -27,11 +27,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use bytes::{BufMut, Bytes, BytesMut};
 use crc32c::{crc32c, crc32c_append};
+use threads::ChunkStream;
 
 use crate::attachments::{Attachment, Attachments, is_draft};
 use crate::codec::{self, Reader};
 use crate::disk::{Disk, DiskFile, Scanner, mark_unsynced};
-use crate::threads::ChunkStream;
 use crate::types::SnapshotMeta;
 
 pub(crate) const DIR: &str = "snapshot";

@@ -159,7 +159,7 @@ fn action_help(error: &clap::Error) -> Option<Cli> {
 }
 
 /// The number of async worker threads: one for every two cores. The log writer and the actors have their own
-/// threads, and long computations use `raft::block_in_place`. With a second worker on two cores, nearly every
+/// threads, and long computations use `threads::block_in_place`. With a second worker on two cores, nearly every
 /// wake-up of a task wakes that thread too: a single settlement cost twice the CPU and took 1.7 times as
 /// long.
 fn workers() -> usize {

@@ -24,6 +24,7 @@ use futures::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload as Kind, OptionalSend};
 use parking_lot::Mutex;
+use threads::{ChunkStream, Priority, block_in_place, block_in_place_if};
 use tokio::sync::watch;
 
 use self::postponed::{Callers, Postponement};
@@ -36,7 +37,6 @@ use crate::fatal::{FatalOnPanic, FatalReporter};
 use crate::log_store::LogStore;
 use crate::snapshot::{Draft, SnapshotFile, SnapshotStore};
 use crate::state_machine::{Capture, Committed, Payload, StateMachine};
-use crate::threads::{ChunkStream, Priority, block_in_place, block_in_place_if};
 use crate::types::{Entry, LogId, PeerAddr, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 
 /// Payload bytes from which a batch is applied off the executor, because it outlasts the thread switch.

@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use openraft::EntryPayload as Kind;
+use threads::{ChunkStream, Priority};
 
 pub use self::copy::copy;
 pub use self::copy::damaged_attachments;
@@ -22,7 +23,6 @@ use crate::disk::Disk;
 use crate::manifest;
 use crate::snapshot::{self, SnapshotFile, SnapshotStore};
 use crate::state_machine::{Capture, Payload};
-use crate::threads::{ChunkStream, Priority};
 use crate::types::{LogId, PeerAddr};
 use crate::wal::{self, FrameLocation};
 

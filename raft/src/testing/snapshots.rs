@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::storage::{RaftLogStorage as _, RaftSnapshotBuilder as _, RaftStateMachine as _};
+use threads::{ChunkStream, Priority};
 use tokio::time::timeout;
 
 use super::{Journal, Keep, MemoryDisk};
@@ -18,7 +19,6 @@ use crate::disk::Disk as _;
 use crate::fatal::FatalReporter;
 use crate::log_store::LogStore;
 use crate::snapshot::{SnapshotFile, SnapshotStore};
-use crate::threads::{ChunkStream, Priority};
 use crate::types::{Entry, LeaderId, LogId, SnapshotMeta};
 use crate::{Capture, Committed, RestoreError, StateMachine};
 
@@ -206,7 +206,7 @@ struct Stalling {
 
 impl StateMachine for Stalling {
     fn apply(&mut self, _: Vec<Committed>) {
-        crate::block_in_place(|| {
+        threads::block_in_place(|| {
             self.applying.send(()).expect("the test waits");
             let _ = self.go_on.recv();
         });

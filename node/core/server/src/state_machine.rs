@@ -165,7 +165,7 @@ impl Machine {
     fn apply_to_ledger(&self, ledger: &mut Ledger, index: u64, entry: &Entry) -> Applied {
         let size: usize = sealed_epochs(entry).map(|epoch| ledger.sealing_size(epoch)).sum();
         if size > MAX_INLINE_SEAL {
-            return raft::block_in_place(|| {
+            return threads::block_in_place(|| {
                 if ledger.is_large_seal(entry) {
                     self.view.with_copy(ledger, |ledger| ledger.apply(index, entry))
                 } else {
@@ -176,7 +176,7 @@ impl Machine {
 
         let now = entry.at.max(ledger.now());
         let clears_market = ledger.next_gate().is_some_and(|gate| gate <= now);
-        raft::block_in_place_if(clears_market, || ledger.apply(index, entry))
+        threads::block_in_place_if(clears_market, || ledger.apply(index, entry))
     }
 
     /// For demonstrations: applies an entry wrongly. Returns `None`, and applies nothing, unless this node
@@ -447,7 +447,7 @@ impl StateMachine for Machine {
 
         // Many small seals would delay heartbeats like a large one. One thread switch serves all after the
         // first.
-        raft::block_in_place_if(entries.len() > 0, || {
+        threads::block_in_place_if(entries.len() > 0, || {
             for committed in entries {
                 certified |= self.apply_committed(&mut ledger, committed);
             }
@@ -576,9 +576,9 @@ fn prepare_sealing(ledger: &mut Ledger, view: &ReadView) {
                     step.run();
                 }
             };
-            raft::block_in_place(|| view.with_copy(ledger, run));
+            threads::block_in_place(|| view.with_copy(ledger, run));
         } else {
-            raft::block_in_place_if(step.size() >= LARGE_STEP, || step.run());
+            threads::block_in_place_if(step.size() >= LARGE_STEP, || step.run());
         }
     }
 }

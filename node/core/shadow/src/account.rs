@@ -12,7 +12,7 @@ use ledger::base::radix_map::RadixMap;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-use super::asset_numbers::{AssetNum, ROOT_NUM};
+use crate::asset_numbers::{AssetNum, ROOT_NUM};
 
 /// What a posting is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -71,9 +71,9 @@ impl OpenSides {
 pub(crate) struct Account {
     pub(crate) postings: Postings,
     /// The inflow that other assets booked.
-    pub(super) got: EnergyCo2,
+    pub(crate) got: EnergyCo2,
     /// The outflow that other assets booked.
-    pub(super) gave: EnergyCo2,
+    pub(crate) gave: EnergyCo2,
     pub(crate) open: Open,
 }
 
@@ -135,7 +135,7 @@ impl Accounts {
     }
 
     /// An asset's account, created if it has none.
-    pub(super) fn entry(&mut self, asset: AssetNum) -> &mut Account {
+    pub(crate) fn entry(&mut self, asset: AssetNum) -> &mut Account {
         self.0.entry(asset).get_or_insert_default()
     }
 

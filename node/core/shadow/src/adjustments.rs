@@ -13,23 +13,23 @@ use ledger::model::merit_order::value;
 use ledger::model::statement::{Kind, MeterSide};
 use ledger::{Epoch, GramsCo2, MicroCurrency, Statement, StatementId, Wh};
 
-use super::account::{Account, Change, Posting, Postings, Subject};
-use super::allocation_cache::Allocation;
-use super::asset_numbers::AssetNum;
-use super::rules_version::{Rules, Upstreams};
-use super::shadow_ledger::ShadowLedger;
-use super::terms::{Ages, ContractState};
+use crate::account::{Account, Change, Posting, Postings, Subject};
+use crate::allocation_cache::Allocation;
+use crate::asset_numbers::AssetNum;
+use crate::rules_version::{Rules, Upstreams};
+use crate::shadow_ledger::ShadowLedger;
+use crate::terms::{Ages, ContractState};
 
 /// An adjusting statement and the change it makes to its posting.
 #[derive(Debug)]
-pub(super) struct Adjustment {
-    pub(super) statement: Statement,
-    pub(super) change: Change,
+pub(crate) struct Adjustment {
+    pub(crate) statement: Statement,
+    pub(crate) change: Change,
 }
 
 /// The subset of an asset's postings to consider.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Part {
+pub(crate) enum Part {
     All,
     /// Only contract and counter statements.
     Trades,
@@ -49,19 +49,19 @@ impl Part {
 
 impl ShadowLedger {
     /// An asset's account; an empty one if it has none.
-    pub(super) fn account(&self, asset: AssetNum, epoch: Epoch) -> &Account {
+    pub(crate) fn account(&self, asset: AssetNum, epoch: Epoch) -> &Account {
         static NOTHING: LazyLock<Account> = LazyLock::new(Account::default);
         let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());
         let account = accounts.and_then(|accounts| accounts.get(asset));
         account.unwrap_or(&NOTHING)
     }
 
-    pub(super) fn upstreams(&self, asset: AssetNum, epoch: Epoch) -> Upstreams {
+    pub(crate) fn upstreams(&self, asset: AssetNum, epoch: Epoch) -> Upstreams {
         Rules::Two.upstreams(self.terms.links_in(asset, epoch))
     }
 
     /// An asset's valid contracts: purchases before sales, then by priority, then by age.
-    pub(super) fn merit_order(&self, asset: AssetNum, epoch: Epoch) -> Ages {
+    pub(crate) fn merit_order(&self, asset: AssetNum, epoch: Epoch) -> Ages {
         let mut valid = self.terms.served(asset, epoch);
         valid.sort_by_key(|age| {
             let state = self.terms.contract(*age);
@@ -72,7 +72,7 @@ impl ShadowLedger {
     }
 
     /// The adjustments for an asset's postings, without ids. Reversals of obsolete postings come first.
-    pub(super) fn adjustments(
+    pub(crate) fn adjustments(
         &self,
         allocation: &Allocation,
         asset: AssetNum,
@@ -124,7 +124,7 @@ impl ShadowLedger {
     }
 
     /// The adjusting statement (target minus booked), or `None` if they are equal.
-    pub(super) fn adjustment(
+    pub(crate) fn adjustment(
         &self,
         asset: AssetNum,
         epoch: Epoch,
@@ -154,7 +154,7 @@ impl ShadowLedger {
 
     /// A statement that changes one of `asset`'s postings by an amount, without id and value. Negative energy
     /// makes it a reversal.
-    pub(super) fn adjustment_by(
+    pub(crate) fn adjustment_by(
         &self,
         asset: AssetNum,
         epoch: Epoch,

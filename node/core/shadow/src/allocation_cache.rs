@@ -13,11 +13,11 @@ use ledger::base::radix_map::RadixMap;
 use ledger::model::contract::{self, Delivery, Direction};
 use ledger::model::merit_order::cap;
 
-use super::account::{Accounts, Change, Posting, Subject, flow};
-use super::asset_numbers::{AssetNum, ROOT_NUM};
-use super::markets::{Markets, NetFill};
-use super::rules_version::Rules;
-use super::terms::{ContractState, Terms};
+use crate::account::{Accounts, Change, Posting, Subject, flow};
+use crate::asset_numbers::{AssetNum, ROOT_NUM};
+use crate::markets::{Markets, NetFill};
+use crate::rules_version::Rules;
+use crate::terms::{ContractState, Terms};
 
 /// The deliveries of an epoch's valid contracts and fills.
 #[derive(Clone, Debug, Default)]
@@ -52,7 +52,7 @@ impl Allocation {
 
     /// The posting between a member and its market, and the backed part of its fill; `None` if nothing is
     /// backed.
-    pub(super) fn backed(&self, member: AssetNum) -> Option<(Posting, EnergyCo2)> {
+    pub(crate) fn backed(&self, member: AssetNum) -> Option<(Posting, EnergyCo2)> {
         let IndexedFill { place, fill } = (*self.fills.get(member)?)?;
         let backed = self
             .parts
@@ -131,7 +131,7 @@ impl AllocationCache {
     }
 
     /// Whether at least `count` metered values have changed. If so, counting starts again.
-    pub(super) fn take_new_values(&mut self, count: usize) -> bool {
+    pub(crate) fn take_new_values(&mut self, count: usize) -> bool {
         let has_enough = self.new_values >= count;
         if has_enough {
             self.new_values = 0;
@@ -140,7 +140,7 @@ impl AllocationCache {
     }
 
     /// Allocates the components whose values are complete, or all if no more values are expected.
-    pub(super) fn allocate_ready(&mut self, arrival: Arrival) {
+    pub(crate) fn allocate_ready(&mut self, arrival: Arrival) {
         let Some((_, allocation)) = &mut self.latest else {
             return;
         };
@@ -157,7 +157,7 @@ impl AllocationCache {
 
 /// Whether more values are expected for an epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Arrival {
+pub(crate) enum Arrival {
     Ongoing,
     Finished,
 }
@@ -232,7 +232,7 @@ impl Columns {
 
 impl AllocationCache {
     /// The contracts' deliveries in an epoch.
-    pub(super) fn get(
+    pub(crate) fn get(
         &mut self,
         epoch: Epoch,
         rules: Rules,
@@ -248,7 +248,7 @@ impl AllocationCache {
     }
 
     /// Makes this epoch's allocation the cached one, without allocating anything.
-    pub(super) fn select(
+    pub(crate) fn select(
         &mut self,
         epoch: Epoch,
         rules: Rules,

@@ -14,18 +14,18 @@ use ledger::model::seal::{Seal, Served};
 use ledger::model::statement::MeterSide;
 use ledger::{AssetId, Digest, Epoch, GramsCo2, Settlement, Wh};
 
-use super::account::{OpenSides, Posting, Subject, Trade, Traded};
-use super::adjustments::{Adjustment, Part};
-use super::allocation_cache::Allocation;
-use super::asset_numbers::AssetNum;
-use super::rules_version::{Route, Rules, meter_side};
-use super::shadow_ledger::{EntryCursor, ShadowLedger, expect_booked};
-use super::statements::Row;
-use super::terms::{Ages, Scope};
-use crate::actors::mismatch;
+use crate::account::{OpenSides, Posting, Subject, Trade, Traded};
+use crate::adjustments::{Adjustment, Part};
+use crate::allocation_cache::Allocation;
+use crate::asset_numbers::AssetNum;
+use crate::mismatch;
+use crate::rules_version::{Route, Rules, meter_side};
+use crate::shadow_ledger::{EntryCursor, ShadowLedger, expect_booked};
+use crate::statements::Row;
+use crate::terms::{Ages, Scope};
 
 /// A seal's figures and adjustments, before anything is booked or hashed.
-pub(super) struct Draft {
+pub(crate) struct Draft {
     adjustments: Vec<Adjustment>,
     /// The seal, without `watermark`, `previous` and `root`.
     seal: Seal,
@@ -35,7 +35,7 @@ pub(super) struct Draft {
 
 impl ShadowLedger {
     /// Books the difference between a total and the amount already booked.
-    pub(super) fn book_total(
+    pub(crate) fn book_total(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         total: &Settlement,
@@ -160,7 +160,7 @@ impl ShadowLedger {
 
     /// Books the outstanding statements of contracts, and then those of fills. A `sealEpoch` does this before
     /// its first seal, so that no trade is late for a partner that is sealed before the owner.
-    pub(super) fn book_trades(
+    pub(crate) fn book_trades(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         epoch: Epoch,
@@ -213,7 +213,7 @@ impl ShadowLedger {
 
     /// Recomputes a seal's statements and figures, and queues it for hashing. The figures are compared
     /// through the seal's digest.
-    pub(super) fn seal_under_current_rules(
+    pub(crate) fn seal_under_current_rules(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         asset: AssetNum,
@@ -246,7 +246,7 @@ impl ShadowLedger {
     }
 
     /// Drafts an asset's next seal; `None` if it is not due.
-    pub(super) fn draft_under_current_rules(
+    pub(crate) fn draft_under_current_rules(
         &self,
         allocation: &Allocation,
         asset: AssetNum,
@@ -308,7 +308,7 @@ impl ShadowLedger {
     }
 
     /// The contracts' deliveries in an epoch. The epoch has a book with accounts afterwards.
-    pub(super) fn allocation_of(&mut self, epoch: Epoch) -> Result<Arc<Allocation>, String> {
+    pub(crate) fn allocation_of(&mut self, epoch: Epoch) -> Result<Arc<Allocation>, String> {
         let rules = self.load_epoch(epoch)?;
         self.open_accounts(epoch);
         let accounts = self.books.get(&epoch).and_then(|book| book.accounts.as_ref());

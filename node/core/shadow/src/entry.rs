@@ -15,13 +15,13 @@ use ledger::{
     StatementId,
 };
 
-use super::asset_numbers::AssetNum;
-use super::event_check;
-use super::hashing::{Batch, Hashed, PendingSeals};
-use super::markets::expect_cleared;
-use super::rules_version::Rules;
-use super::shadow_ledger::{EntryCursor, ShadowLedger};
-use super::terms::Aspect;
+use crate::asset_numbers::AssetNum;
+use crate::event_check;
+use crate::hashing::{Batch, Hashed, PendingSeals};
+use crate::markets::expect_cleared;
+use crate::rules_version::Rules;
+use crate::shadow_ledger::{EntryCursor, ShadowLedger};
+use crate::terms::Aspect;
 
 impl ShadowLedger {
     /// Recomputes an entry, except for the hashes of its seals. Batches of at least `smallest_batch`
@@ -29,7 +29,7 @@ impl ShadowLedger {
     ///
     /// # Errors
     /// The first mismatch with the ledger.
-    pub(crate) fn begin(
+    pub fn begin(
         &mut self,
         entry: &Entry,
         applied: &Applied,
@@ -86,7 +86,7 @@ impl ShadowLedger {
     ///
     /// # Errors
     /// A seal differs from the ledger's, or the ledger made no block of the seals.
-    pub(crate) fn finish(
+    pub fn finish(
         &mut self,
         applied: &Applied,
         seals: &mut PendingSeals,

@@ -13,10 +13,10 @@ use ledger::model::balance::Balance;
 use ledger::model::statement::Label;
 use ledger::{Digest, Epoch, PublicKey, Statement};
 
-use super::account::{Accounts, OpenSides};
-use super::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
-use super::rules_version::Rules;
-use super::statements::{Row, Statements};
+use crate::account::{Accounts, OpenSides};
+use crate::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
+use crate::rules_version::Rules;
+use crate::statements::{Row, Statements};
 
 /// The summary of an asset's sealed statements.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -139,7 +139,7 @@ pub(crate) struct EpochBook {
     /// The accounts under rules 2, created by the first total, seal or preparation.
     pub(crate) accounts: Option<Accounts>,
     /// The sealed parts and accounts, while they are packed.
-    pub(super) packed: Option<Box<[u8]>>,
+    pub(crate) packed: Option<Box<[u8]>>,
 }
 
 impl EpochBook {
@@ -261,7 +261,7 @@ impl EpochBook {
 
     /// Drops the accounts of a tiny unsealed epoch. They are larger than the rest of it, and quickly rebuilt
     /// from its statements.
-    pub(super) fn trim(&mut self) {
+    pub(crate) fn trim(&mut self) {
         if self.rules.is_none() && self.statements.numbers().len() <= MAX_STATEMENTS_WITHOUT_ACCOUNTS {
             self.accounts = None;
         }
@@ -316,7 +316,7 @@ impl EpochBook {
     }
 
     /// Replaces the journals and accounts of a completely sealed book by their packed form.
-    pub(super) fn replace_by(&mut self, packed: Box<[u8]>) {
+    pub(crate) fn replace_by(&mut self, packed: Box<[u8]>) {
         debug_assert_eq!(self.open, 0, "the packed form has no open parts");
 
         self.journals = MultiMap::default();

@@ -9,7 +9,7 @@ use ledger::model::reading::MeterDirection;
 use ledger::{Action, Applied, AssetId, Body, ContractId, Entry, Envelope, Event, Outcome, PublicKey};
 
 /// Describes the first mismatch between the ledger's events and the terms set by an entry's accepted actions.
-pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> {
+pub(crate) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> {
     let mut claimed = applied.events.iter().filter(|event| is_agreed(event)).peekable();
     if let Some(rules) = first_rules(entry, applied)
         && claimed.next() != Some(&Event::RulesAdopted { rules })
@@ -45,7 +45,7 @@ pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> 
 }
 
 /// The rules under which an entry founded the cluster, if it did and names any.
-pub(super) fn first_rules(entry: &Entry, applied: &Applied) -> Option<u32> {
+pub(crate) fn first_rules(entry: &Entry, applied: &Applied) -> Option<u32> {
     match (&entry.body, &applied.outcome) {
         (Body::GenesisWithRules { rules, .. }, Some(Outcome::Began { .. })) => Some(*rules),
         _ => None,
@@ -53,7 +53,7 @@ pub(super) fn first_rules(entry: &Entry, applied: &Applied) -> Option<u32> {
 }
 
 /// The envelopes of an entry that were neither refused, pending nor retries, and their outcomes.
-pub(super) fn accepted<'a>(
+pub(crate) fn accepted<'a>(
     entry: &'a Entry,
     applied: &'a Applied,
 ) -> impl Iterator<Item = (&'a Envelope, &'a Outcome)> {
@@ -71,7 +71,7 @@ pub(super) fn accepted<'a>(
 }
 
 /// The number of events emitted by an action that changes terms.
-pub(super) fn event_count(action: &Action) -> usize {
+pub(crate) fn event_count(action: &Action) -> usize {
     match action {
         Action::SetMeritOrder { contracts, .. } | Action::SetMeritOrderFrom { contracts, .. } => {
             contracts.len()
@@ -117,7 +117,7 @@ fn is_agreed(event: &Event) -> bool {
 
 /// Whether the event matches this action and signer, or this position of a merit order. The shadow ledger
 /// checks that a contract's other fields are unchanged.
-pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event: &Event) -> bool {
+pub(crate) fn describes(action: &Action, place: usize, signer: &PublicKey, event: &Event) -> bool {
     match (action, event) {
         (
             Action::UpsertAsset { asset, rule, .. },
@@ -267,13 +267,13 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::Arc;
 
+    use config::identity::sign_envelope;
     use ledger::base::units::MicroCurrency;
     use ledger::model::balancing_rule::Rule;
     use ledger::model::contract::{Delivery, Direction, Status};
     use ledger::{Epoch, Ledger, Timestamp, Wh};
 
     use super::*;
-    use crate::gateway::sign_envelope;
     use crate::testing;
 
     fn asset(name: &str) -> AssetId {

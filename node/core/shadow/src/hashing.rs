@@ -16,10 +16,10 @@ use ledger::log::event::Sealed;
 use ledger::model::seal::Seal;
 use ledger::{AssetId, Digest, Epoch};
 
-use super::asset_numbers::{AssetNum, AssetNumbers};
-use super::epoch_book::{EpochBook, Hashes, OpenPart};
-use super::statements::Statements;
-use crate::actors::mismatch;
+use crate::asset_numbers::{AssetNum, AssetNumbers};
+use crate::epoch_book::{EpochBook, Hashes, OpenPart};
+use crate::mismatch;
+use crate::statements::Statements;
 
 /// A batch has one statement per this many seals of the entry, which makes about a hundred batches.
 const SEALS_PER_BATCHED_STATEMENT: usize = 16;
@@ -31,19 +31,19 @@ const CACHED_PER_SEAL: usize = 64;
 const PAGE: usize = 128;
 
 /// A seal whose figures are computed, without `watermark`, `previous` and `root`.
-pub(super) struct Job {
+pub(crate) struct Job {
     /// The seal's position in the block.
-    pub(super) place: usize,
-    pub(super) asset: AssetNum,
-    pub(super) seal: Seal,
+    pub(crate) place: usize,
+    pub(crate) asset: AssetNum,
+    pub(crate) seal: Seal,
     /// The statements that it seals.
-    pub(super) open: OpenPart,
+    pub(crate) open: OpenPart,
     /// The ledger's seal.
-    pub(super) claim: Arc<Sealed>,
+    pub(crate) claim: Arc<Sealed>,
 }
 
 /// The result of a [`Job`].
-pub(crate) struct Hashed {
+pub struct Hashed {
     place: usize,
     epoch: Epoch,
     asset: AssetNum,
@@ -51,7 +51,7 @@ pub(crate) struct Hashed {
 }
 
 /// Seals of one epoch, and the data to hash them.
-pub(crate) struct Batch {
+pub struct Batch {
     /// Each job, with the hashes of the previous seal that it builds on.
     jobs: Vec<(Job, Hashes)>,
     statements: Statements,
@@ -64,7 +64,7 @@ impl Batch {
     ///
     /// # Errors
     /// The first seal that differs from the ledger's.
-    pub(crate) fn hash(self) -> Result<Vec<Hashed>, String> {
+    pub fn hash(self) -> Result<Vec<Hashed>, String> {
         hash_jobs(self.jobs, &self.statements, &self.names, &self.leaves)
     }
 }
@@ -173,7 +173,7 @@ struct EpochSeals {
 }
 
 /// The seals of an entry, until all are hashed.
-pub(crate) struct PendingSeals {
+pub struct PendingSeals {
     /// The number of seals that the ledger created.
     claimed: usize,
     batch_weight: usize,
@@ -189,7 +189,7 @@ pub(crate) struct PendingSeals {
 impl PendingSeals {
     /// Starts an entry in which the ledger made `claimed` seals. Batches have at least about `smallest_batch`
     /// statements.
-    pub(super) fn new(claimed: usize, smallest_batch: usize) -> Self {
+    pub(crate) fn new(claimed: usize, smallest_batch: usize) -> Self {
         PendingSeals {
             claimed,
             batch_weight: smallest_batch.max(claimed / SEALS_PER_BATCHED_STATEMENT),
@@ -201,25 +201,25 @@ impl PendingSeals {
     }
 
     /// Adds the block's next seal and returns its position.
-    pub(super) fn push(&mut self, epoch: Epoch) -> usize {
+    pub(crate) fn push(&mut self, epoch: Epoch) -> usize {
         self.epochs.entry(epoch).or_default().count += 1;
         self.count += 1;
         self.count - 1
     }
 
     /// Adds a clearing as the block's next leaf.
-    pub(super) fn push_clearing(&mut self, digest: Digest) {
+    pub(crate) fn push_clearing(&mut self, digest: Digest) {
         self.clearings.push((self.count, digest));
         self.count += 1;
     }
 
     /// The number of clearings among the leaves.
-    pub(crate) fn clearings(&self) -> usize {
+    pub fn clearings(&self) -> usize {
         self.clearings.len()
     }
 
     /// Queues a job with the hashes that it builds on, if those are known. Returns a batch if one is full.
-    pub(super) fn queue(
+    pub(crate) fn queue(
         &mut self,
         job: Job,
         previous: Option<Hashes>,
@@ -260,7 +260,7 @@ impl PendingSeals {
 
     /// Stores the results of all batches in the books and hashes the remaining seals. Returns the digests in
     /// the order of the block.
-    pub(super) fn finish(
+    pub(crate) fn finish(
         &mut self,
         batches: Vec<Vec<Hashed>>,
         books: &mut EpochMap<Box<EpochBook>>,
@@ -307,7 +307,7 @@ impl PendingSeals {
     }
 
     /// The epochs in which the entry made seals, and how many.
-    pub(super) fn into_counts(self) -> impl Iterator<Item = (Epoch, usize)> {
+    pub(crate) fn into_counts(self) -> impl Iterator<Item = (Epoch, usize)> {
         self.epochs.into_iter().map(|(epoch, seals)| (epoch, seals.count))
     }
 }

@@ -14,6 +14,8 @@
 //!
 //! The arithmetic is shared with the ledger, so this catches corrupted state, not a wrong formula. One input
 //! is trusted: the epoch from which an undated change of terms applies, which may depend on archived epochs.
+//!
+//! This crate is internal to GridSeal, and its interface may change in any release.
 
 mod account;
 mod adjustments;
@@ -25,6 +27,7 @@ mod epoch_book;
 mod event_check;
 mod hashing;
 mod markets;
+pub mod mismatch;
 mod omission;
 mod packing;
 mod preparation;
@@ -37,7 +40,9 @@ mod shadow_ledger;
 mod statements;
 mod terms;
 #[cfg(test)]
+mod testing;
+#[cfg(test)]
 mod tests;
 
-pub(super) use hashing::{Batch, Hashed, PendingSeals};
-pub(super) use shadow_ledger::ShadowLedger;
+pub use hashing::{Batch, Hashed, PendingSeals};
+pub use shadow_ledger::ShadowLedger;

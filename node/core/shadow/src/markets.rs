@@ -9,16 +9,16 @@ use ledger::market::{Cleared, ClosedBook, ENTRY_WEIGHT, MarketTerms, Placed};
 use ledger::model::by_epoch::ByEpoch;
 use ledger::{AssetId, ClusterId, Epoch, Event, Timestamp};
 
-use super::asset_numbers::{AssetNum, AssetNumbers};
-use crate::actors::mismatch;
+use crate::asset_numbers::{AssetNum, AssetNumbers};
+use crate::mismatch;
 
 /// What a member traded in an epoch.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct NetFill {
-    pub(super) member: AssetNum,
-    pub(super) market: AssetNum,
+pub(crate) struct NetFill {
+    pub(crate) member: AssetNum,
+    pub(crate) market: AssetNum,
     /// Watt-hours bought; negative if sold, and never 0.
-    pub(super) energy: i64,
+    pub(crate) energy: i64,
 }
 
 #[derive(Debug)]
@@ -47,7 +47,7 @@ struct Book {
 
 /// All markets.
 #[derive(Debug, Default)]
-pub(super) struct Markets {
+pub(crate) struct Markets {
     markets: BTreeMap<AssetId, Market>,
     /// The uncleared books.
     books: BTreeMap<BookKey, Book>,
@@ -59,7 +59,7 @@ pub(super) struct Markets {
 
 impl Markets {
     /// Sets or removes a market's terms from an epoch on.
-    pub(super) fn set(&mut self, id: AssetId, terms: Option<MarketTerms>, valid_from: Epoch, epoch_ms: u64) {
+    pub(crate) fn set(&mut self, id: AssetId, terms: Option<MarketTerms>, valid_from: Epoch, epoch_ms: u64) {
         let market = self.markets.entry(id).or_insert_with(|| Market {
             epoch_ms,
             terms: ByEpoch::always(None),
@@ -69,7 +69,7 @@ impl Markets {
     }
 
     /// Appends those of the assets that aren't members yet.
-    pub(super) fn admit(&mut self, id: &AssetId, assets: &[AssetId]) -> Result<(), String> {
+    pub(crate) fn admit(&mut self, id: &AssetId, assets: &[AssetId]) -> Result<(), String> {
         let market = self
             .markets
             .get_mut(id)
@@ -82,7 +82,7 @@ impl Markets {
     }
 
     /// Replaces a member's orders with those that the ledger accepted.
-    pub(super) fn place(&mut self, id: &AssetId, epoch: Epoch, placed: Placed) -> Result<(), String> {
+    pub(crate) fn place(&mut self, id: &AssetId, epoch: Epoch, placed: Placed) -> Result<(), String> {
         let wrong = |why: &str| {
             format!(
                 "the ledger accepted orders of {} for {id}/{epoch} {why}",
@@ -123,12 +123,12 @@ impl Markets {
     }
 
     /// Advances the time to an entry's timestamp. Only the first entry takes the time that the ledger claims.
-    pub(super) fn advance(&mut self, at: Timestamp, claimed: Timestamp) {
+    pub(crate) fn advance(&mut self, at: Timestamp, claimed: Timestamp) {
         self.now = Some(self.now.unwrap_or(claimed).max(at));
     }
 
     /// Clears the books whose gate has come, up to the limit of one entry.
-    pub(super) fn clear_due(&mut self, cluster: ClusterId) -> Vec<Cleared> {
+    pub(crate) fn clear_due(&mut self, cluster: ClusterId) -> Vec<Cleared> {
         let Some(now) = self.now else {
             return Vec::new();
         };
@@ -157,7 +157,7 @@ impl Markets {
     }
 
     /// Keeps a clearing's fills for the seals of its epoch.
-    pub(super) fn keep(&mut self, cleared: &Cleared, names: &mut AssetNumbers) {
+    pub(crate) fn keep(&mut self, cleared: &Cleared, names: &mut AssetNumbers) {
         let id = &cleared.clearing.market;
         let market = names.number(id);
 
@@ -178,7 +178,7 @@ impl Markets {
     }
 
     /// An epoch's fills, by market id and admission.
-    pub(super) fn fills(&self, epoch: Epoch) -> impl Iterator<Item = NetFill> {
+    pub(crate) fn fills(&self, epoch: Epoch) -> impl Iterator<Item = NetFill> {
         self.fills
             .get(&epoch)
             .into_iter()
@@ -188,13 +188,13 @@ impl Markets {
     }
 
     /// Drops the fills of an epoch that was archived.
-    pub(super) fn forget(&mut self, epoch: Epoch) {
+    pub(crate) fn forget(&mut self, epoch: Epoch) {
         self.fills.remove(&epoch);
     }
 }
 
 /// Checks that the ledger's event is this clearing.
-pub(super) fn expect_cleared(own: &Cleared, event: Option<&Event>) -> Result<(), String> {
+pub(crate) fn expect_cleared(own: &Cleared, event: Option<&Event>) -> Result<(), String> {
     let what = match event {
         Some(Event::Cleared(claim)) if **claim == *own => return Ok(()),
         Some(Event::Cleared(claim)) if claim.clearing == own.clearing => {

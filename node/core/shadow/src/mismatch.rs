@@ -5,7 +5,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 /// The fields in which two results differ.
-pub(super) fn between(own: &impl Serialize, claimed: &impl Serialize) -> String {
+pub fn between(own: &impl Serialize, claimed: &impl Serialize) -> String {
     let fields = |result| match result {
         Ok(Value::Object(fields)) => fields,
         _ => serde_json::Map::new(),
@@ -23,7 +23,7 @@ pub(super) fn between(own: &impl Serialize, claimed: &impl Serialize) -> String 
 }
 
 /// Formats statements briefly.
-pub(super) fn list<'a>(statements: impl IntoIterator<Item = &'a Statement>) -> String {
+pub(crate) fn list<'a>(statements: impl IntoIterator<Item = &'a Statement>) -> String {
     let said = statements.into_iter().map(|statement| {
         let Statement {
             id,

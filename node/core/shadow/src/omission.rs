@@ -7,15 +7,15 @@
 use ledger::base::radix_map::RadixMap;
 use ledger::{AssetId, Epoch, StatementId};
 
-use super::asset_numbers::AssetNum;
-use super::rules_version::{Links, Rules};
-use super::shadow_ledger::ShadowLedger;
-use super::terms::Scope;
+use crate::asset_numbers::AssetNum;
+use crate::rules_version::{Links, Rules};
+use crate::shadow_ledger::ShadowLedger;
+use crate::terms::Scope;
 
 impl ShadowLedger {
     /// Checks that nothing is left to seal after a `sealEpoch` that sealed these assets. `next` is the id of
     /// the next statement.
-    pub(super) fn check_nothing_omitted(
+    pub(crate) fn check_nothing_omitted(
         &mut self,
         epoch: Epoch,
         under: Option<&AssetId>,

@@ -8,10 +8,10 @@ use ledger::crypto::merkle::Frontier;
 use ledger::model::balance::{Balance, Flow};
 use serde::{Deserialize, Serialize};
 
-use super::account::{Account, Accounts, Posting};
-use super::asset_numbers::AssetNum;
-use super::epoch_book::{EpochBook, Hashes, SealedPart};
-use super::rules_version::Rules;
+use crate::account::{Account, Accounts, Posting};
+use crate::asset_numbers::AssetNum;
+use crate::epoch_book::{EpochBook, Hashes, SealedPart};
+use crate::rules_version::Rules;
 
 /// The approximate packed size of an asset with a meter and a contract, in bytes.
 const RECORD_BYTES: usize = 224;
@@ -100,7 +100,7 @@ impl postcard::ser_flavors::Flavor for Append<'_> {
 
 impl EpochBook {
     /// Packs the book, unless something in it is open.
-    pub(super) fn pack(&mut self) {
+    pub(crate) fn pack(&mut self) {
         if self.packed.is_none()
             && self.completely_sealed().is_some()
             && let Some(packed) = self.encode()
@@ -131,7 +131,7 @@ impl EpochBook {
     }
 
     /// Unpacks the book if it is packed; `None` if the bytes are corrupt.
-    pub(super) fn unpack(&mut self) -> Option<()> {
+    pub(crate) fn unpack(&mut self) -> Option<()> {
         let Some(packed) = self.packed.take() else {
             return Some(());
         };

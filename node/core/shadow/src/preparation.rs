@@ -1,8 +1,8 @@
 //! Allocates the next epoch to be sealed while its values arrive, so that its certificate comes sooner.
 
-use super::allocation_cache::Arrival;
-use super::rules_version::Rules;
-use super::shadow_ledger::ShadowLedger;
+use crate::allocation_cache::Arrival;
+use crate::rules_version::Rules;
+use crate::shadow_ledger::ShadowLedger;
 
 /// No more values are expected for an epoch once the next has one statement per this many of its own.
 const NEXT_EPOCH_SHARE: usize = 4;
@@ -10,7 +10,7 @@ const NEXT_EPOCH_SHARE: usize = 4;
 impl ShadowLedger {
     /// Precomputes the next epoch's allocation as far as possible. Call it between entries; it changes no
     /// result.
-    pub(crate) fn prepare(&mut self) {
+    pub fn prepare(&mut self) {
         let contracts = self.terms.contract_count();
         if self.in_force < Rules::Two || contracts == 0 {
             return;

@@ -3,10 +3,10 @@
 use ledger::model::reading::{MeterDirection, Reading, estimate_mark};
 use ledger::{AssetId, Epoch, Event, Label, Timestamp, Wh};
 
-use super::account::Subject;
-use super::asset_numbers::AssetNum;
-use super::rules_version::Rules;
-use super::shadow_ledger::{EntryCursor, ShadowLedger};
+use crate::account::Subject;
+use crate::asset_numbers::AssetNum;
+use crate::rules_version::Rules;
+use crate::shadow_ledger::{EntryCursor, ShadowLedger};
 
 impl ShadowLedger {
     /// A meter's own direction, or else the one that its rule implies in this epoch.
@@ -17,7 +17,7 @@ impl ShadowLedger {
     }
 
     /// Checks and records the meter directions that the ledger's next events derive from balancing rules.
-    pub(super) fn fix_directions(&mut self, cursor: &mut EntryCursor<'_>) -> Result<(), String> {
+    pub(crate) fn fix_directions(&mut self, cursor: &mut EntryCursor<'_>) -> Result<(), String> {
         while let Some(Event::DirectionSet {
             meter,
             direction,
@@ -39,7 +39,7 @@ impl ShadowLedger {
 
     /// Checks the ledger's event for a reading, and books the energy since the previous one. Without `time`,
     /// the ledger chose it.
-    pub(super) fn book_reading(
+    pub(crate) fn book_reading(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         meter: &AssetId,

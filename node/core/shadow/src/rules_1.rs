@@ -16,16 +16,16 @@ use ledger::model::statement::{Kind, MeterSide};
 use ledger::sealing::rules_1::{intensity, take};
 use ledger::{Digest, Epoch, GramsCo2, MicroCurrency, PublicKey, Statement, StatementId, Wh};
 
-use super::account::OpenSides;
-use super::asset_numbers::{AssetNum, AssetNumbers};
-use super::epoch_book::EpochBook;
-use super::rules_version::{Rules, Upstreams};
-use super::shadow_ledger::{EntryCursor, ShadowLedger};
-use super::terms::{Ages, ContractState};
-use crate::actors::mismatch;
+use crate::account::OpenSides;
+use crate::asset_numbers::{AssetNum, AssetNumbers};
+use crate::epoch_book::EpochBook;
+use crate::mismatch;
+use crate::rules_version::{Rules, Upstreams};
+use crate::shadow_ledger::{EntryCursor, ShadowLedger};
+use crate::terms::{Ages, ContractState};
 
 /// A seal's figures and statements, before anything is booked or hashed.
-pub(super) struct Draft {
+pub(crate) struct Draft {
     /// The seal, without `watermark`, `previous` and `root`.
     seal: Seal,
     /// The balance that the seal covers.
@@ -167,7 +167,7 @@ impl Draft {
 
 impl ShadowLedger {
     /// Recomputes a seal's statements and figures, and queues it for hashing.
-    pub(super) fn seal_under_rules_1(
+    pub(crate) fn seal_under_rules_1(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         asset: AssetNum,
@@ -201,7 +201,7 @@ impl ShadowLedger {
     }
 
     /// Drafts an asset's next seal, whose first statement has the id `first`.
-    pub(super) fn draft_under_rules_1(
+    pub(crate) fn draft_under_rules_1(
         &self,
         asset: AssetNum,
         epoch: Epoch,

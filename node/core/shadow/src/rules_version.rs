@@ -3,7 +3,7 @@
 
 use ledger::model::statement::MeterSide;
 
-use super::asset_numbers::{AssetNum, ROOT_NUM};
+use crate::asset_numbers::{AssetNum, ROOT_NUM};
 
 /// A version of the rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

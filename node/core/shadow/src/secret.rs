@@ -3,17 +3,17 @@
 use ledger::Body;
 use ledger::crypto::salt::{BlockKey, Secret};
 
-use super::rules_version::Rules;
-use super::shadow_ledger::ShadowLedger;
+use crate::rules_version::Rules;
+use crate::shadow_ledger::ShadowLedger;
 
 impl ShadowLedger {
     /// Continues from the secret of a snapshot.
-    pub(crate) fn restore_secret(&mut self, secret: Secret) {
+    pub fn restore_secret(&mut self, secret: Secret) {
         self.secret = secret;
     }
 
     /// Adds the signatures of an entry whose actions have been recomputed, even those of refused envelopes.
-    pub(super) fn advance_secret(&mut self, body: &Body) {
+    pub(crate) fn advance_secret(&mut self, body: &Body) {
         if let Body::Envelopes { envelopes } = body
             && self.in_force >= Rules::Six
         {
@@ -24,7 +24,7 @@ impl ShadowLedger {
     }
 
     /// The key of the block of the entry that was recomputed last, which has this index.
-    pub(crate) fn block_key(&self, index: u64) -> Option<BlockKey> {
+    pub fn block_key(&self, index: u64) -> Option<BlockKey> {
         (self.in_force >= Rules::Six).then(|| self.secret.block_key(index))
     }
 }

@@ -7,11 +7,11 @@ use ledger::model::roster::BatchChecksum;
 use ledger::model::statement::Metered;
 use ledger::{Epoch, Event, RosterBatch, Settlement};
 
-use super::account::OpenSides;
-use super::asset_numbers::AssetNum;
-use super::rules_version::{Route, Rules, meter_side};
-use super::shadow_ledger::{EntryCursor, ShadowLedger, expect_booked};
-use super::statements::Row;
+use crate::account::OpenSides;
+use crate::asset_numbers::AssetNum;
+use crate::rules_version::{Route, Rules, meter_side};
+use crate::shadow_ledger::{EntryCursor, ShadowLedger, expect_booked};
+use crate::statements::Row;
 
 impl ShadowLedger {
     /// The route of a reported value. The meter's direction, or else its rule, says which sign stands for
@@ -25,7 +25,7 @@ impl ShadowLedger {
     }
 
     /// Books a settlement from the log, if the ledger booked the same statement.
-    pub(super) fn book_settlement(
+    pub(crate) fn book_settlement(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         settlement: &Settlement,
@@ -63,7 +63,7 @@ impl ShadowLedger {
 
     /// Books a batch from the log. The ledger emits no statements for it, but only its sums and then a
     /// checksum of its rows.
-    pub(super) fn book_roster_batch(
+    pub(crate) fn book_roster_batch(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         batch: &RosterBatch,
@@ -120,7 +120,7 @@ impl ShadowLedger {
     }
 
     /// Expands a roster batch into settlements.
-    pub(super) fn expand_batch(&self, batch: &RosterBatch) -> Result<Vec<Settlement>, String> {
+    pub(crate) fn expand_batch(&self, batch: &RosterBatch) -> Result<Vec<Settlement>, String> {
         let meters = self.meters(batch)?;
         let settlements = batch.rows.iter().map(|row| {
             let meter = meter_at(&meters, batch, row.place)?;

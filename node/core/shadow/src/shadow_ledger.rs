@@ -21,16 +21,16 @@ use ledger::model::statement::{Kind, MeterSide};
 use ledger::query::export::Export;
 use ledger::{AssetId, ClusterId, Epoch, Event, RosterId, Statement, StatementId};
 
-use super::account::{Accounts, Change, OpenSides, Posting, Subject};
-use super::allocation_cache::AllocationCache;
-use super::asset_numbers::{AssetNum, AssetNumbers};
-use super::epoch_book::{EpochBook, Hashes, SealedPart};
-use super::hashing::{Batch, Job, PendingSeals};
-use super::markets::Markets;
-use super::rules_version::{Links, Rules};
-use super::statements::Row;
-use super::terms::Terms;
-use crate::actors::mismatch;
+use crate::account::{Accounts, Change, OpenSides, Posting, Subject};
+use crate::allocation_cache::AllocationCache;
+use crate::asset_numbers::{AssetNum, AssetNumbers};
+use crate::epoch_book::{EpochBook, Hashes, SealedPart};
+use crate::hashing::{Batch, Job, PendingSeals};
+use crate::markets::Markets;
+use crate::mismatch;
+use crate::rules_version::{Links, Rules};
+use crate::statements::Row;
+use crate::terms::Terms;
 
 /// An entry packs a completely sealed epoch if it sealed at least one in this many of its assets. Small
 /// corrections thus don't pay for packing the whole epoch again.
@@ -38,46 +38,46 @@ const PACK_FROM_ONE_IN: usize = 4;
 
 /// A second copy of the state that seals depend on, built from the log.
 #[derive(Debug)]
-pub(crate) struct ShadowLedger {
-    pub(super) cluster: ClusterId,
-    pub(super) names: AssetNumbers,
-    pub(super) terms: Terms,
-    pub(super) markets: Markets,
-    pub(super) secret: Secret,
-    pub(super) books: EpochMap<Box<EpochBook>>,
+pub struct ShadowLedger {
+    pub(crate) cluster: ClusterId,
+    pub(crate) names: AssetNumbers,
+    pub(crate) terms: Terms,
+    pub(crate) markets: Markets,
+    pub(crate) secret: Secret,
+    pub(crate) books: EpochMap<Box<EpochBook>>,
     /// Epochs of the snapshot that no entry has touched yet.
-    pub(super) deferred: BTreeMap<Epoch, Export>,
-    pub(super) allocations: AllocationCache,
+    pub(crate) deferred: BTreeMap<Epoch, Export>,
+    pub(crate) allocations: AllocationCache,
     /// The meters of each roster, by position.
-    pub(super) rosters: BTreeMap<RosterId, Arc<[AssetNum]>>,
+    pub(crate) rosters: BTreeMap<RosterId, Arc<[AssetNum]>>,
     /// The last reading of each meter that was read since the start.
-    pub(super) readings: BTreeMap<AssetNum, Reading>,
+    pub(crate) readings: BTreeMap<AssetNum, Reading>,
     /// The directions of the meters whose direction doesn't follow their rule.
-    pub(super) directions: BTreeMap<AssetNum, MeterDirection>,
+    pub(crate) directions: BTreeMap<AssetNum, MeterDirection>,
     /// The rules that epochs without a seal follow.
-    pub(super) in_force: Rules,
+    pub(crate) in_force: Rules,
 }
 
 /// The position within the entry that is being recomputed.
-pub(super) struct EntryCursor<'a> {
+pub(crate) struct EntryCursor<'a> {
     /// The id of the next statement.
-    pub(super) next: StatementId,
+    pub(crate) next: StatementId,
     /// The ledger's remaining events, without `AssetAdded`.
-    pub(super) claimed: Peekable<std::vec::IntoIter<&'a Event>>,
+    pub(crate) claimed: Peekable<std::vec::IntoIter<&'a Event>>,
     /// The seals so far.
-    pub(super) seals: PendingSeals,
+    pub(crate) seals: PendingSeals,
     /// The callback that dispatches a batch of seals for hashing.
-    pub(super) hand_out: &'a mut dyn FnMut(Batch),
+    pub(crate) hand_out: &'a mut dyn FnMut(Batch),
 }
 
 impl EntryCursor<'_> {
     /// The id that the next statement will have.
-    pub(super) fn next_id(&self) -> StatementId {
+    pub(crate) fn next_id(&self) -> StatementId {
         self.next
     }
 
     /// Allocates the id of the next statement.
-    pub(super) fn take_id(&mut self) -> StatementId {
+    pub(crate) fn take_id(&mut self) -> StatementId {
         let id = self.next;
         self.next.position = id.position.saturating_add(1);
         id
@@ -86,7 +86,7 @@ impl EntryCursor<'_> {
 
 impl ShadowLedger {
     /// Creates an empty shadow ledger.
-    pub(crate) fn new(cluster: ClusterId) -> Self {
+    pub fn new(cluster: ClusterId) -> Self {
         ShadowLedger {
             cluster,
             names: AssetNumbers::default(),
@@ -108,7 +108,7 @@ impl ShadowLedger {
     ///
     /// # Errors
     /// The event contradicts the shadow ledger's state.
-    pub(crate) fn take(&mut self, event: Event) -> Result<(), String> {
+    pub fn take(&mut self, event: Event) -> Result<(), String> {
         match event {
             Event::RuleSet { asset, rule } => self.link(&asset, &rule, None),
             Event::RuleSetFrom {
@@ -201,19 +201,19 @@ impl ShadowLedger {
     }
 
     /// Adds a clearing's fills to its epoch.
-    pub(super) fn keep_fills(&mut self, cleared: &Cleared) {
+    pub(crate) fn keep_fills(&mut self, cleared: &Cleared) {
         self.markets.keep(cleared, &mut self.names);
         self.allocations.forget_of(cleared.clearing.epoch);
     }
 
     /// Keeps the export of an epoch until an entry touches that epoch.
-    pub(crate) fn defer(&mut self, epoch: Epoch, export: Export) {
+    pub fn defer(&mut self, epoch: Epoch, export: Export) {
         self.deferred.insert(epoch, export);
     }
 
     /// Rebuilds an epoch if it is deferred or packed, and returns the rules that it follows. Call it before
     /// using the epoch's book.
-    pub(super) fn load_epoch(&mut self, epoch: Epoch) -> Result<Rules, String> {
+    pub(crate) fn load_epoch(&mut self, epoch: Epoch) -> Result<Rules, String> {
         if let Some(export) = self.deferred.remove(&epoch) {
             export.events().try_for_each(|event| self.take(event))?;
         }
@@ -228,7 +228,7 @@ impl ShadowLedger {
 
     /// Seals an asset's open statements, and queues the seal for hashing. `balance` is that of the whole
     /// journal.
-    pub(super) fn queue_seal(
+    pub(crate) fn queue_seal(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         asset: AssetNum,
@@ -261,7 +261,7 @@ impl ShadowLedger {
     }
 
     /// Frees what a finished entry's seals no longer need.
-    pub(crate) fn release(&mut self, seals: PendingSeals) {
+    pub fn release(&mut self, seals: PendingSeals) {
         for (epoch, count) in seals.into_counts() {
             let Some(book) = self.books.get_mut(&epoch) else {
                 continue;
@@ -278,7 +278,7 @@ impl ShadowLedger {
     }
 
     /// Drops an epoch that was archived.
-    pub(crate) fn forget(&mut self, epoch: Epoch) {
+    pub fn forget(&mut self, epoch: Epoch) {
         self.books.remove(&epoch);
         self.deferred.remove(&epoch);
         self.terms.forget(epoch);
@@ -298,7 +298,7 @@ impl ShadowLedger {
 
     /// Gives an epoch under rules 2 its accounts, unless it has them. Nothing is sealed before that, so the
     /// book has all statements.
-    pub(super) fn open_accounts(&mut self, epoch: Epoch) {
+    pub(crate) fn open_accounts(&mut self, epoch: Epoch) {
         let book = self.books.entry(epoch);
         if book.accounts.is_some() {
             return;
@@ -321,12 +321,12 @@ impl ShadowLedger {
     }
 
     /// An epoch's book, which is created if there is none.
-    pub(super) fn book_of(&mut self, epoch: Epoch) -> &mut EpochBook {
+    pub(crate) fn book_of(&mut self, epoch: Epoch) -> &mut EpochBook {
         self.books.entry(epoch)
     }
 
     /// Adds a metered statement to the accounts, and to the journals of the sides for which it is open.
-    pub(super) fn add_metered(&mut self, row: &Row, epoch: Epoch, open: OpenSides) {
+    pub(crate) fn add_metered(&mut self, row: &Row, epoch: Epoch, open: OpenSides) {
         let book = self.books.entry(epoch);
         book.settle(row, open, epoch, &self.names);
 
@@ -338,7 +338,7 @@ impl ShadowLedger {
     }
 
     /// Adds a statement of any kind to the accounts, and to the journals of the sides for which it is open.
-    pub(super) fn add_statement(&mut self, statement: &Statement, open: OpenSides) {
+    pub(crate) fn add_statement(&mut self, statement: &Statement, open: OpenSides) {
         let epoch = statement.epoch;
         let from = self.names.number(&statement.from);
         let to = self.names.number(&statement.to);
@@ -405,7 +405,7 @@ impl ShadowLedger {
 }
 
 /// Checks that the ledger's next event books this statement.
-pub(super) fn expect_booked(cursor: &mut EntryCursor<'_>, recomputed: &Statement) -> Result<(), String> {
+pub(crate) fn expect_booked(cursor: &mut EntryCursor<'_>, recomputed: &Statement) -> Result<(), String> {
     let booked = match cursor.claimed.next() {
         Some(Event::Booked { statement }) => Some(statement),
         _ => None,

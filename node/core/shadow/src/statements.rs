@@ -10,7 +10,7 @@ use ledger::model::balance::Balance;
 use ledger::model::statement::{Kind, Label, MeterSide, Metered};
 use ledger::{AssetId, Digest, Epoch, GramsCo2, Statement, StatementId, Wh};
 
-use super::asset_numbers::AssetNum;
+use crate::asset_numbers::AssetNum;
 
 /// A settlement's statement, made from the log's settlement and the meter's rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -110,7 +110,7 @@ pub(crate) struct Statements {
     /// The details of each statement that is not a settlement's.
     kinds: Chunks<OtherKind>,
     /// The labels, by number.
-    pub(super) labels: Chunks<Label>,
+    pub(crate) labels: Chunks<Label>,
 }
 
 impl Statements {

@@ -15,8 +15,8 @@ use ledger::model::contract::{self, Contract, Status};
 use ledger::{ContractId, Epoch, PublicKey};
 use smallvec::SmallVec;
 
-use super::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
-use super::rules_version::{Links, Rules};
+use crate::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
+use crate::rules_version::{Links, Rules};
 
 /// The ages of an asset's contracts.
 pub(crate) type Ages = SmallVec<u32, 4>;

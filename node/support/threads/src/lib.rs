@@ -1,6 +1,8 @@
 //! Runs CPU-heavy work off the async executor.
 //!
 //! A simulated node has a single thread, so there the work runs inline.
+//!
+//! This crate is internal to GridSeal, and its interface may change in any release.
 
 use std::collections::VecDeque;
 use std::io;
@@ -13,7 +15,7 @@ use tokio::sync::{mpsc, oneshot};
 /// votes and heartbeats don't wait behind a large batch or the encoding of a snapshot. On a single-threaded
 /// runtime it just calls `compute`.
 ///
-/// For use in tasks, including [`crate::StateMachine::apply`]; not in a future passed to `block_on`.
+/// For use in tasks, not in a future passed to `block_on`.
 pub fn block_in_place<T>(compute: impl FnOnce() -> T) -> T {
     if has_threads() {
         tokio::task::block_in_place(compute)
@@ -87,7 +89,7 @@ fn start(priority: Priority, compute: impl FnOnce() + Send + 'static) -> io::Res
 const AHEAD: usize = 4;
 
 /// The output of a background computation, streamed in chunks so that it is never in memory all at once.
-pub(crate) struct ChunkStream {
+pub struct ChunkStream {
     /// Chunks that are already computed.
     made: VecDeque<Bytes>,
     /// Receives the remaining chunks, followed by `None`.
@@ -99,7 +101,7 @@ impl ChunkStream {
     ///
     /// # Errors
     /// No thread can be started.
-    pub(crate) fn of(
+    pub fn of(
         priority: Priority,
         compute: impl FnOnce(&mut dyn FnMut(Bytes)) + Send + 'static,
     ) -> io::Result<ChunkStream> {
@@ -124,7 +126,7 @@ impl ChunkStream {
     ///
     /// # Errors
     /// The computation panicked.
-    pub(crate) async fn next(&mut self) -> io::Result<Option<Bytes>> {
+    pub async fn next(&mut self) -> io::Result<Option<Bytes>> {
         if let Some(coming) = &mut self.coming {
             let next = coming.recv().await.ok_or_else(panicked)?;
             if next.is_none() {

@@ -11,8 +11,7 @@ use ledger::crypto::merkle;
 use ledger::crypto::salt::BlockKey;
 use ledger::log::block::Header;
 use ledger::{ClusterId, Digest};
-
-use super::mismatch;
+use shadow::mismatch;
 
 /// The result of checking a recomputed block.
 #[derive(Clone, Debug, PartialEq, Eq)]

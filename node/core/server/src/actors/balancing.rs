@@ -7,10 +7,10 @@ use actix::{Actor, ActorFutureExt as _, Addr, Context, Handler, Message, Respons
 use ledger::crypto::salt::Secret;
 use ledger::query::export::Export;
 use ledger::{Applied, ClusterId, Entry, Epoch, Event};
+use shadow::{Hashed, PendingSeals, ShadowLedger};
 
 use super::attestor::{Attestor, Contradiction, Recomputed};
 use super::hasher::{self, Distribution, Gone, Hasher, Team};
-use super::recompute::{Hashed, PendingSeals, ShadowLedger};
 
 /// A message to the balancing actor, sent in log order. Await the response before sending the next one.
 #[derive(Message)]

@@ -4,9 +4,9 @@
 use std::collections::VecDeque;
 
 use actix::{Actor, Addr, Context, Handler, Message};
+use shadow::{Batch, Hashed};
 use tokio::sync::oneshot;
 
-use super::recompute::{Batch, Hashed};
 use crate::runtime::arbiter::Placement;
 
 /// The maximum number of unfinished batches per actor. If all have this many, the balancing actor hashes the

@@ -13,8 +13,8 @@
 //! actors. Each of these has its own thread, and the balancing actor shares one with the router; in the
 //! simulator all run on the node's `LocalSet`.
 //!
-//! The logic is in pure modules ([`recompute`], [`attestation`]); the actors only wrap them. No actor blocks
-//! on another or modifies the ledger.
+//! The logic is in the pure crate [`shadow`] and in [`attestation`]; the actors only wrap them. No actor
+//! blocks on another or modifies the ledger.
 //!
 //! After a restart the shadow ledger starts from the snapshot's journals, written by this node or by a peer
 //! without an alarm, and trusts them. It likewise trusts an epoch that is loaded back from the archive.
@@ -23,8 +23,6 @@ mod attestation;
 mod attestor;
 mod balancing;
 mod hasher;
-mod mismatch;
-mod recompute;
 mod router;
 mod scheduler;
 mod signer;

@@ -11,7 +11,8 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use ledger::state::archive::{ArchiveFile, ArchiveTask, ArchivedEpoch};
 use ledger::{Epoch, Ledger};
-use raft::{Attachment, AttachmentGuard, Priority, Replica, Role};
+use raft::{Attachment, AttachmentGuard, Replica, Role};
+use threads::Priority;
 use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, timeout_at};
 
@@ -222,7 +223,7 @@ impl Archive {
         let shared = Arc::clone(&epochs);
         let cluster = self.cluster;
         let encode = move || group::encode(&shared, is_compact, cluster, &names);
-        let encoded = raft::spawn_background(pace, encode).await??;
+        let encoded = threads::spawn_background(pace, encode).await??;
 
         // Check that the group is still due: a snapshot installed meanwhile may have archived these epochs in
         // other files.
@@ -234,7 +235,7 @@ impl Archive {
                     .write()
                     .add_group(&epochs, files.clone(), encoded.parts)
             };
-            if raft::block_in_place(add) {
+            if threads::block_in_place(add) {
                 let evicted = self.evict(Arc::clone(&epochs), vec![files; epochs.len()]).await;
                 tracing::debug!(epochs = epochs.len(), evicted, "archived a group");
             }
@@ -257,7 +258,7 @@ impl Archive {
     pub(super) async fn names(&self, epochs: &Arc<[ArchivedEpoch]>, pace: Priority) -> io::Result<Names> {
         let epochs = Arc::clone(epochs);
         let mut names = compute(rows(&epochs), pace, move || Names::meet(&epochs)).await?;
-        raft::block_in_place(|| names.learn(&self.ledger));
+        threads::block_in_place(|| names.learn(&self.ledger));
         Ok(names)
     }
 
@@ -278,7 +279,7 @@ impl Archive {
         let (told, answer) = oneshot::channel();
         *self.leaving.lock() = Some(PendingEviction { epochs, files, told });
         {
-            let mut ledger = raft::block_in_place(|| self.ledger.write());
+            let mut ledger = threads::block_in_place(|| self.ledger.write());
             if !self.is_applying() {
                 self.leave(&mut ledger);
             }
@@ -320,7 +321,7 @@ async fn compute<T: Send + 'static>(
     if rows <= MAX_INLINE_ROWS {
         return Ok(work());
     }
-    raft::spawn_background(pace, work).await
+    threads::spawn_background(pace, work).await
 }
 
 /// Waits for the replica to start. Returns `None` if it failed to.

@@ -55,7 +55,7 @@ impl CompactCache {
         let table = match known {
             Some(cached) => cached.table,
             None => {
-                let decoded = raft::block_in_place(|| CompactTable::decode(bytes));
+                let decoded = threads::block_in_place(|| CompactTable::decode(bytes));
                 Arc::new(decoded.map_err(|error| invalid(file, &error))?)
             }
         };

@@ -24,7 +24,7 @@ impl Archive {
     /// Carries out a dry run, and remembers if it finds nothing. `None` if sealing the epoch would be
     /// refused.
     pub(crate) fn outstanding(&self, epoch: Epoch, run: DryRun, revision: Revision) -> Option<Outstanding> {
-        let outstanding = raft::block_in_place(|| run.run()).ok()?;
+        let outstanding = threads::block_in_place(|| run.run()).ok()?;
         if outstanding.is_empty() {
             self.view.write_cache().mark_checked(epoch, revision);
         }

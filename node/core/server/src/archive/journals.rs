@@ -96,17 +96,17 @@ impl Archive {
                 Err((_held, tables, number)) => {
                     let contents = self.read_grouped(&tables, &mut group).await?;
                     let is_large = contents.iter().map(Content::encoded_bytes).sum::<usize>() > 1 << 20;
-                    raft::block_in_place_if(is_large, || self.journal(&draft, epoch, number, &contents))?
+                    threads::block_in_place_if(is_large, || self.journal(&draft, epoch, number, &contents))?
                 }
             };
             let is_large = journal.weight() > 10_000;
-            if let Err(too_large) = raft::block_in_place_if(is_large, || draft.add(journal)) {
+            if let Err(too_large) = threads::block_in_place_if(is_large, || draft.add(journal)) {
                 return Ok(Err(too_large));
             }
             slice.yield_if_used().await;
         }
 
-        Ok(Ok(raft::block_in_place(|| draft.finish(&self.view.read()))))
+        Ok(Ok(threads::block_in_place(|| draft.finish(&self.view.read()))))
     }
 
     pub(super) async fn read_grouped(

@@ -157,7 +157,7 @@ impl Archive {
         // Restoring many epochs takes time, even if their compact tables are already decoded.
         let bytes: usize = contents.iter().map(Content::encoded_bytes).sum();
         let is_large = bytes > MAX_INLINE_BYTES || epochs.len() > MAX_INLINE_EPOCHS;
-        raft::block_in_place_if(is_large, || {
+        threads::block_in_place_if(is_large, || {
             let mut decoded = Vec::with_capacity(epochs.len());
             let mut rest = &contents[..];
             for stored in epochs {

@@ -344,7 +344,7 @@ impl Archive {
         let _alone = self.loading.lock().await;
         if let Some((archived, files)) = self.read_epoch(epoch).await? {
             let max = self.limits.cache_statements;
-            raft::block_in_place(|| {
+            threads::block_in_place(|| {
                 let gone = self
                     .view
                     .write_cache()
@@ -382,7 +382,7 @@ impl Archive {
         }
         let contents = self.read(&statements, AttachmentReader::Guest).await?;
         drop(held);
-        let nets = raft::block_in_place(|| format::nets(epoch, &contents, number))?;
+        let nets = threads::block_in_place(|| format::nets(epoch, &contents, number))?;
         let exchanged = self.view.read().exchanged_with(epoch, number, nets.into_iter());
         let mut remembered = self.exchanged.lock();
         if remembered.len() >= REMEMBERED {

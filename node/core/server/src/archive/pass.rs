@@ -74,7 +74,7 @@ impl Archive {
                 let contents = self.read_grouped(&tables, &mut group).await?;
                 let is_large = contents.iter().map(Content::encoded_bytes).sum::<usize>() > 1 << 20;
                 let tables = ArchivedTables::of(contents, wanted);
-                raft::block_in_place_if(is_large, || visit(epoch, EpochData::Archived(&tables)))?;
+                threads::block_in_place_if(is_large, || visit(epoch, EpochData::Archived(&tables)))?;
             }
             slice.yield_if_used().await;
         }

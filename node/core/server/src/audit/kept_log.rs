@@ -254,7 +254,7 @@ impl KeptLog {
     }
 
     async fn write(&self, records: &[Bytes]) -> io::Result<()> {
-        let (content, digest) = raft::block_in_place(|| (record::pack(records), records_digest(records)));
+        let (content, digest) = threads::block_in_place(|| (record::pack(records), records_digest(records)));
         let content = content?;
         let mut chunk = Attachment::of(String::new(), &content);
         let number = self.contents.lock().chunks.len();
@@ -285,7 +285,7 @@ impl KeptLog {
                 }))
             }
             (None, Some(tail)) => Ok(Some(Part {
-                content: raft::block_in_place(|| record::pack(&tail))?,
+                content: threads::block_in_place(|| record::pack(&tail))?,
                 last: true,
             })),
             (None, None) => Ok(None),

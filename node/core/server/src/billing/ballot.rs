@@ -80,7 +80,7 @@ impl<'a> Ballot<'a> {
     /// Waits until the proof's confirmations make a quorum, or time is up. `took` is this node's time for it.
     pub(super) async fn close(mut self, proof: &Proof, took: Duration) -> Vec<Signed> {
         // Hashing a year's seals must not delay the health checks of the client that waits for them.
-        let message = confirmation_bytes(raft::block_in_place(|| proof.reference()));
+        let message = confirmation_bytes(threads::block_in_place(|| proof.reference()));
         let voters = self.voters;
         let valid = |(node, signature): (NodeId, Signature)| {
             let key = voters.key(node).filter(|key| key.verify(&message, &signature))?;
@@ -97,7 +97,7 @@ impl<'a> Ballot<'a> {
         // A slow voter of the first ones may still answer before the others.
         self.asked.extend(self.reserves);
         let deadline = Instant::now() + MAX_SLOWDOWN * took + GRACE;
-        let trust = raft::block_in_place(|| Trust::of(&proof.genesis, &proof.links())).unwrap_or_default();
+        let trust = threads::block_in_place(|| Trust::of(&proof.genesis, &proof.links())).unwrap_or_default();
         while !trust.certifies(&confirmations.iter().map(|signed| signed.key).collect()) {
             let Ok(Some(answer)) = timeout_at(deadline, self.asked.next()).await else {
                 break;

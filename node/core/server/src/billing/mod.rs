@@ -130,7 +130,7 @@ impl Billing {
             return None;
         }
         proof.set_findings(claim.findings);
-        Some(raft::block_in_place(|| proof.reference()))
+        Some(threads::block_in_place(|| proof.reference()))
     }
 
     /// Whether this node's diagnosis finds nothing that the claim lacks.

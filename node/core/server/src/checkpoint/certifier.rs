@@ -18,7 +18,8 @@ use ledger::checkpoint::{Certificate, Context, RULES};
 use ledger::{Digest, Ledger, NodeId, Signature};
 use parking_lot::Mutex;
 use protocol::response::node::certificate::AwaitedCertificate;
-use raft::{AttachmentGuard, Attachments, Position, Priority, Replica, Role};
+use raft::{AttachmentGuard, Attachments, Position, Replica, Role};
+use threads::Priority;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -292,7 +293,7 @@ impl Task<'_> {
             Some(ready_at) if job.position.index() > ready_at => Priority::Beside,
             _ => Priority::Behind,
         };
-        let (digest, state, cache) = raft::spawn_background(priority, hash).await?;
+        let (digest, state, cache) = threads::spawn_background(priority, hash).await?;
 
         *checkpoints.digests.lock() = cache;
         checkpoints

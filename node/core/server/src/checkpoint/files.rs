@@ -10,7 +10,8 @@ use bytes::Bytes;
 use ledger::{Digest, Epoch, Ledger};
 use parking_lot::{Mutex, RwLock};
 use raft::offline::Image;
-use raft::{Attachment, AttachmentReader, Attachments, BoxFuture, Offer, Priority, VerifyError};
+use raft::{Attachment, AttachmentReader, Attachments, BoxFuture, Offer, VerifyError};
+use threads::Priority;
 
 use super::snapshot::{Snapshot, files_of};
 use crate::archive::attachment;
@@ -60,7 +61,7 @@ pub(crate) async fn run_check<T: Send + 'static>(
 ) -> Result<T, VerifyError> {
     let guarded =
         || catch_unwind(AssertUnwindSafe(check)).unwrap_or_else(|_| Err("it can't be decoded".to_owned()));
-    raft::spawn_background(Priority::Beside, guarded)
+    threads::spawn_background(Priority::Beside, guarded)
         .await?
         .map_err(VerifyError::Invalid)
 }
@@ -137,7 +138,8 @@ pub(crate) async fn add_digests(
         if set.lacks_digests() {
             let contents = read_set(&set, files).await?;
             let ledger = Arc::clone(ledger);
-            raft::spawn_background(Priority::Beside, move || set.add_digests(&ledger, &contents)).await??;
+            threads::spawn_background(Priority::Beside, move || set.add_digests(&ledger, &contents))
+                .await??;
         }
     }
 
@@ -145,7 +147,7 @@ pub(crate) async fn add_digests(
     let chunks = kept.lock().chunks_without_digest();
     for chunk in chunks {
         let content = files.content(&chunk).await?;
-        let digest = raft::spawn_background(Priority::Beside, move || chunk_digest(&content)).await??;
+        let digest = threads::spawn_background(Priority::Beside, move || chunk_digest(&content)).await??;
         kept.lock().add_digest(&chunk, digest);
     }
     Ok(())

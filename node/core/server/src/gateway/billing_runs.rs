@@ -41,7 +41,7 @@ impl Gateway {
     pub(super) async fn run_status(&self, query: Query, is_final: bool) -> Result<RunStatus, RunError> {
         let jobs = &self.inner.peers.runs.jobs;
         let (job, is_new) =
-            raft::block_in_place(|| jobs.find_or_add(&self.inner.view.read(), query, is_final))?;
+            threads::block_in_place(|| jobs.find_or_add(&self.inner.view.read(), query, is_final))?;
         if is_new {
             self.inner
                 .supervisor
@@ -127,7 +127,7 @@ impl Gateway {
         let run = community::compute(&*self.inner.archive, query, progress, on_signable);
         let mut run = pin!(AssertUnwindSafe(run).catch_unwind());
         let result =
-            std::future::poll_fn(|context| raft::block_in_place(|| run.as_mut().poll(context))).await;
+            std::future::poll_fn(|context| threads::block_in_place(|| run.as_mut().poll(context))).await;
         result.unwrap_or_else(|_| {
             Err(RunError::CannotBill(
                 "the computation failed; see the node's log".into(),

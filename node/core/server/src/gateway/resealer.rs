@@ -108,7 +108,7 @@ impl Gateway {
         let Some(end) = self.due_before(settings) else {
             return Ok(false);
         };
-        let batch = raft::block_in_place(|| next_batch(&self.inner.view.read(), end, stuck));
+        let batch = threads::block_in_place(|| next_batch(&self.inner.view.read(), end, stuck));
 
         let mut rest = &batch[..];
         while !rest.is_empty() {

@@ -106,7 +106,7 @@ impl ReadView {
             }
         };
         attempt(MOMENT).unwrap_or_else(|| {
-            raft::block_in_place(|| {
+            threads::block_in_place(|| {
                 loop {
                     if let Some(guard) = attempt(timeout) {
                         return guard;

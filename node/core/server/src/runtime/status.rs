@@ -142,7 +142,7 @@ impl<T: Clone> CachedCount<T> {
                 let known = self.0.lock().clone();
                 match known {
                     Some(known) => return known,
-                    None => raft::block_in_place(|| ledger.read()),
+                    None => threads::block_in_place(|| ledger.read()),
                 }
             }
         };
@@ -157,7 +157,7 @@ impl<T: Clone> CachedCount<T> {
 /// can't leave their thread.
 pub(crate) fn read(ledger: &RwLock<Ledger>) -> RwLockReadGuard<'_, Ledger> {
     let soon = ledger.try_read_for(MOMENT);
-    soon.unwrap_or_else(|| raft::block_in_place(|| ledger.read()))
+    soon.unwrap_or_else(|| threads::block_in_place(|| ledger.read()))
 }
 
 /// Takes the read lock by polling, which needs no thread per waiting request. Safe for actors.

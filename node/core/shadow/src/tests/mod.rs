@@ -11,6 +11,7 @@ mod storage;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use config::identity::sign_envelope;
 use ledger::base::units::MicroCurrency;
 use ledger::crypto::merkle;
 use ledger::model::balancing_rule::Rule;
@@ -23,7 +24,6 @@ use ledger::{
 use proptest::prelude::*;
 
 use super::shadow_ledger::ShadowLedger;
-use crate::gateway::sign_envelope;
 use crate::testing;
 
 fn asset(n: u8) -> AssetId {

@@ -37,7 +37,7 @@ pub(crate) async fn read(body: HttpBody, limit: usize, headers: &HeaderMap) -> R
     if !is_gzip || bytes.is_empty() {
         return Ok(bytes);
     }
-    raft::block_in_place_if(bytes.len() > LARGE_BYTES, || decompress(&bytes, limit))
+    threads::block_in_place_if(bytes.len() > LARGE_BYTES, || decompress(&bytes, limit))
 }
 
 /// Whether the body is compressed. Any coding but a single gzip is an error.

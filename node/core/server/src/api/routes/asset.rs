@@ -100,7 +100,7 @@ fn list(
             (ledger.list_assets(), PresentRules::of(&ledger), readable)
         };
 
-        let found = raft::block_in_place_if(assets.len() > MAX_INLINE_SCAN, || {
+        let found = threads::block_in_place_if(assets.len() > MAX_INLINE_SCAN, || {
             assets.only(|record| {
                 let asset: &Asset = record.as_ref();
                 readable.has(&asset.id) && is_match(asset, rules.rule(asset))

@@ -97,7 +97,7 @@ async fn log_chunk(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     if request.reader != Reader::Unrestricted && request.ledger().markets().next().is_some() {
         // Entries that were applied meanwhile may have orders, too.
         let end = log.first_open_order.unwrap_or(log.applied + 1);
-        let is_cut = raft::block_in_place(|| truncate(&mut part, end))
+        let is_cut = threads::block_in_place(|| truncate(&mut part, end))
             .map_err(|why| RequestError::Damaged { why: why.to_string() })?;
         if is_cut {
             withheld_from = log.first_open_order;

@@ -138,7 +138,7 @@ async fn parent<'a>(state: &'a AppState, request: &Parts) -> Result<&'a ParentCh
     // The web page polls with GET, which changes nothing and isn't worth a search of the processes.
     let is_proxy = |from: SocketAddr| {
         !request.method.is_safe()
-            && raft::block_in_place(|| platform::is_port_used_by(from.port(), &LOCAL_PROXIES))
+            && threads::block_in_place(|| platform::is_port_used_by(from.port(), &LOCAL_PROXIES))
     };
     if is_forwarded(request) || from.parse().is_ok_and(is_proxy) {
         return Err(refused(

@@ -13,7 +13,8 @@ use std::sync::atomic::Ordering;
 use ledger::state::archive::ArchivedEpoch;
 use ledger::state::ledger::{Member, MemberState, OldGroup, Piece, pieces_of};
 use ledger::{ClusterId, Epoch};
-use raft::{AttachmentError, AttachmentGuard, AttachmentReader, Priority};
+use raft::{AttachmentError, AttachmentGuard, AttachmentReader};
+use threads::Priority;
 use tokio::time::Instant;
 
 pub(super) use self::schedule::RewriteSchedule;
@@ -92,7 +93,7 @@ impl Archive {
         }
 
         let bounds = status::read(&self.ledger).bounds();
-        raft::block_in_place_if(!read.is_empty(), || {
+        threads::block_in_place_if(!read.is_empty(), || {
             let mut copies = Vec::new();
             for (member, contents) in read {
                 let copy = format::decode(member.epoch, bounds, &contents)?;
@@ -132,7 +133,7 @@ impl Archive {
             let names = Arc::clone(&names);
             let cluster = self.cluster;
             let encode = move || encode_piece(&epochs[range], is_compact, cluster, &names);
-            let encoded = raft::spawn_background(PACE, encode).await??;
+            let encoded = threads::spawn_background(PACE, encode).await??;
 
             let files = self.write(encoded.files, held).await?;
             let bytes = files.iter().map(|file| file.bytes).sum();
@@ -156,7 +157,7 @@ impl Archive {
             .map(|archived| files_by_epoch[&archived.epoch()].clone());
         let files = files.collect();
 
-        if raft::block_in_place(|| self.ledger.write().replace_group(old, pieces)) {
+        if threads::block_in_place(|| self.ledger.write().replace_group(old, pieces)) {
             self.rewrites.fetch_add(1, Ordering::Relaxed);
             let evicted = self.evict(evictable.into(), files).await;
             tracing::debug!(epochs = old.members.len(), evicted, "wrote a group again");

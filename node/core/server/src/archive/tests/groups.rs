@@ -376,7 +376,10 @@ async fn reading_an_epoch_checks_its_own_slice_and_the_slices_cover_the_file() {
 #[tokio::test]
 async fn archiving_gets_normal_priority_once_a_second_group_waits() {
     let (mut node, ready) = (Node::small(), watch::channel(Some(0)).1);
-    for (epochs, expected) in [(0..10, raft::Priority::Behind), (10..14, raft::Priority::Beside)] {
+    for (epochs, expected) in [
+        (0..10, threads::Priority::Behind),
+        (10..14, threads::Priority::Beside),
+    ] {
         for at in epochs {
             node.book(at, 100).await;
         }

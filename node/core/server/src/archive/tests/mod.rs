@@ -24,7 +24,8 @@ use ledger::{
 use parking_lot::RwLock;
 use parquet::file::reader::{FileReader as _, SerializedFileReader};
 use parquet::record::Field;
-use raft::{Attachments, FileDisk, Priority};
+use raft::{Attachments, FileDisk};
+use threads::Priority;
 use tokio::sync::{mpsc, watch};
 
 use super::format::{self, Names};

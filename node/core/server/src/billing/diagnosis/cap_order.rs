@@ -95,7 +95,7 @@ async fn orders<'a>(
     }
 
     // A cap that was used up before the period can't affect it, however long its history is.
-    let mut recent = raft::block_in_place(|| plan_recent(case, &active_ppas));
+    let mut recent = threads::block_in_place(|| plan_recent(case, &active_ppas));
     if recent.is_too_large(case.ledger) {
         return Ok(orders);
     }
@@ -115,7 +115,7 @@ async fn orders<'a>(
     let epochs = whole_terms(case, &suspects).booked_epochs();
     let per_pass = (MAX_HISTORY_EPOCHS / epochs.max(1)).max(1);
     for batch in suspects.chunks(per_pass) {
-        let mut histories = raft::block_in_place(|| plan_histories(case, batch));
+        let mut histories = threads::block_in_place(|| plan_histories(case, batch));
         if Instant::now() >= latest_start || histories.is_too_large(case.ledger) {
             continue;
         }

@@ -34,7 +34,7 @@ pub(super) async fn find_epoch(
         }
 
         let run = source.copy_epoch(epoch).await?;
-        match raft::block_in_place(|| delivers_more(run?, &ppa.terms.id).ok()) {
+        match threads::block_in_place(|| delivers_more(run?, &ppa.terms.id).ok()) {
             None => return Ok(Search::Unfinished),
             Some(true) => return Ok(Search::Found(epoch)),
             Some(false) => tokio::task::yield_now().await,

@@ -54,19 +54,19 @@ pub(crate) async fn of(
     subject: Subject<'_>,
 ) -> Result<Diagnosis, BillError> {
     let ppas = ledger.list_ppas(None);
-    let case = raft::block_in_place(|| Case::new(ledger, &ppas, &subject));
+    let case = threads::block_in_place(|| Case::new(ledger, &ppas, &subject));
     let is_for_payment = is_for_payment(&case);
 
     let mut found = Vec::new();
     let mut sides = Sides::default();
     if is_for_payment && case.has_trades() {
-        sides = raft::block_in_place(|| Sides::of(&case));
+        sides = threads::block_in_place(|| Sides::of(&case));
         found = investigate(source, &case, &sides).await?;
     }
     if is_for_payment {
-        found.extend(raft::block_in_place(|| pools::of(&case)));
+        found.extend(threads::block_in_place(|| pools::of(&case)));
     }
-    found.extend(raft::block_in_place(|| waiting::of(&case, &sides)));
+    found.extend(threads::block_in_place(|| waiting::of(&case, &sides)));
 
     let unended = EpochSet::from(case.ended().end..case.period.end);
     if is_for_payment && !unended.is_empty() {
@@ -81,7 +81,7 @@ pub(crate) async fn of(
         asset: case.asset.clone(),
         checked_before: is_for_payment.then_some(case.ended().end),
         active: active.map(|ppa| ppa.terms.id.clone()).collect(),
-        ended: raft::block_in_place(|| dates::ended_while_idle(&case)),
+        ended: threads::block_in_place(|| dates::ended_while_idle(&case)),
         found,
     })
 }
@@ -92,12 +92,12 @@ async fn investigate(
     case: &Case<'_>,
     sides: &Sides<'_>,
 ) -> Result<Vec<Found>, BillError> {
-    let suspects = raft::block_in_place(|| Suspects::of(case, sides));
+    let suspects = threads::block_in_place(|| Suspects::of(case, sides));
     let Some(survey) = observe_meters(source, case, sides, &suspects).await? else {
         return Ok(vec![Found::own(None, Finding::Unchecked)]);
     };
 
-    let mut found = raft::block_in_place(|| {
+    let mut found = threads::block_in_place(|| {
         let mut found = flaws::of(case, sides, &survey);
         found.extend(lost_days::of(case, &survey));
         found.extend(idle::of(case, sides, &survey.observations));
@@ -118,7 +118,7 @@ async fn observe_meters(
     sides: &Sides<'_>,
     suspects: &Suspects<'_>,
 ) -> Result<Option<Survey>, BillError> {
-    if let Some(mut survey) = raft::block_in_place(|| Survey::plan_with_margins(case, sides)) {
+    if let Some(mut survey) = threads::block_in_place(|| Survey::plan_with_margins(case, sides)) {
         suspects.watch(case, &mut survey.observations);
         source.observe(&mut survey.observations).await?;
         if !survey.observations.has_dropped_history() {
@@ -126,7 +126,7 @@ async fn observe_meters(
         }
     }
 
-    let mut survey = raft::block_in_place(|| Survey::plan_without_margins(case, sides));
+    let mut survey = threads::block_in_place(|| Survey::plan_without_margins(case, sides));
     if let Some(survey) = &mut survey {
         suspects.watch(case, &mut survey.observations);
         source.observe(&mut survey.observations).await?;

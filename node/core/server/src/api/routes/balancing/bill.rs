@@ -189,14 +189,14 @@ async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         }
         if format == Some("proof_with_causes") {
             let body = ProofWithCauses { proof, causes, notes };
-            return Ok(raft::block_in_place(|| body.to_json()));
+            return Ok(threads::block_in_place(|| body.to_json()));
         }
 
         let estimated_partners = match format {
             None | Some("json") => bill_estimates::partners(&request, &proof).await?,
             Some(_) => Vec::new(),
         };
-        raft::block_in_place(|| render(proof, format, page_format, estimated_partners))
+        threads::block_in_place(|| render(proof, format, page_format, estimated_partners))
     }))
 }
 

@@ -115,7 +115,7 @@ async fn due_for_caps(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     }
 
     let ended = start..ledger.epoch_now().get().max(start);
-    let due = raft::block_in_place_if(ledger.has_lifetime_caps(), || {
+    let due = threads::block_in_place_if(ledger.has_lifetime_caps(), || {
         let mut due = ledger.epochs_with_changed_caps(asset.as_ref(), ended.clone());
         due.extend(ledger.cap_dependencies(asset.as_ref(), period).doubtful);
         due
@@ -155,7 +155,7 @@ async fn time_series(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             let is_in_memory = ledger.uncached_files(epoch).is_none();
             if reads_whole && is_in_memory {
                 let is_long = ledger.journal_len(&asset, epoch) > LONG_JOURNAL;
-                exchanged = Some(raft::block_in_place_if(is_long, || {
+                exchanged = Some(threads::block_in_place_if(is_long, || {
                     ledger.exchanged(epoch, &asset)
                 }));
             }
@@ -192,7 +192,7 @@ async fn epoch(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     }
 
     // An epoch may have a million statements, so scan it off the async executor.
-    let ((group, flows), (deliveries, contracts)) = raft::block_in_place(|| {
+    let ((group, flows), (deliveries, contracts)) = threads::block_in_place(|| {
         (
             flows(&ledger, epoch, group, limit),
             ledger.deliveries(epoch, limit),

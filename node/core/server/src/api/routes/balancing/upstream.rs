@@ -38,7 +38,7 @@ async fn peers(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             )
         };
 
-        let downstream = raft::block_in_place_if(downstream.len() > MAX_INLINE_SORT, || {
+        let downstream = threads::block_in_place_if(downstream.len() > MAX_INLINE_SORT, || {
             let leads_here = |rule: &Rule| [&rule.from, &rule.to].contains(&&Some(asset.clone()));
             let present = downstream.only(|record| {
                 let below: &Asset = record.as_ref();

@@ -44,7 +44,7 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         .all_records()
         .map(|(asset, _)| asset.clone())
         .collect();
-    let communities = raft::block_in_place(|| {
+    let communities = threads::block_in_place(|| {
         assets
             .iter()
             .filter_map(|asset| listed(&request, asset))

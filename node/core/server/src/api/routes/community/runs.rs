@@ -85,7 +85,7 @@ fn respond(
         RunStatus::Finished(finished) => {
             let count = invoices(&finished).map_or(0, |invoices| invoices.result.invoices.len());
             ApiResponse::document(media, bytes(count), async move {
-                raft::block_in_place(|| write(&finished))
+                threads::block_in_place(|| write(&finished))
             })
         }
     }

@@ -114,7 +114,7 @@ async fn book(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 
     let size = cleared.weight();
     let with_curves = async move {
-        Ok(raft::block_in_place_if(size > MAX_PAGE, || {
+        Ok(threads::block_in_place_if(size > MAX_PAGE, || {
             book.curves = Some(curves(&cleared));
             // Strings and integers always serialize.
             serde_json::to_string(&book).unwrap_or_default()

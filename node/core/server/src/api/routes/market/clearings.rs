@@ -169,7 +169,7 @@ async fn needs_no_seal(
         ledger.dry_run(epoch, None)
     };
 
-    let outstanding = run.and_then(|run| raft::block_in_place(|| run.run()).ok());
+    let outstanding = run.and_then(|run| threads::block_in_place(|| run.run()).ok());
     Ok(outstanding.is_some_and(|found| !found.due.contains(member) && !found.held.contains(member)))
 }
 
