@@ -1,4 +1,4 @@
-//! The community's clients: a gateway per member, which uses one node, and an operator, which uses any.
+//! The community's clients: a backend per member, which uses one node, and an operator, which uses any.
 //!
 //! The operator creates the assets and contracts, and books what the ledger can't compute. It either opens
 //! the cluster's market, or closes the gate of each of the study's auctions.

@@ -11,8 +11,8 @@ use config::{Archiving, Limits, Log, Sealing, Timing};
 use ledger::model::seal::Seal;
 use ledger::model::statement::Kind;
 use ledger::{Epoch, Ledger, ROOT, Timestamp};
-use server::gateway::Backend as _;
 use study::{Replay, SealFigures};
+use server::backend::Reads as _;
 
 use super::Scenario;
 use super::clients::{self, REQUEST_MS, Shared};
@@ -189,7 +189,7 @@ impl<'a> Community<'a> {
             end_ms: due_ms + PROGRAM_TIMEOUT_MS,
             history: Arc::clone(&shared.cluster.history),
             services: Arc::clone(&shared.cluster.services),
-            gateways: cluster::sound_gateways(case, &view),
+            backends: cluster::sound_backends(case, &view),
             sites: sites.clone().map(|sites| sites as Rc<dyn SiteApi>),
         };
 
@@ -268,7 +268,7 @@ impl<'a> Community<'a> {
             .iter()
             .filter(|host| healthy.contains(&host.id()))
         {
-            let ledger = view.gateway(host.id())?.ledger().read();
+            let ledger = view.backend(host.id())?.ledger().read();
             let head = ledger.head()?.header.index;
             let lacks_certificate = needs_certificate && ledger.certified() != Some(head);
             if !host.is_running() || lacks_certificate || !has_sealed_all(&ledger, self.scenario) {
@@ -281,7 +281,7 @@ impl<'a> Community<'a> {
             return None;
         }
 
-        let ledger = view.gateway(*healthy.first()?)?.ledger().read();
+        let ledger = view.backend(*healthy.first()?)?.ledger().read();
         let replay = self.shared.replay.borrow();
         let assets = replay.sealed_assets();
         let epochs = replay
@@ -334,12 +334,12 @@ impl<'a> Community<'a> {
     fn awaited_seals(&self, simulation: &Simulation) -> Vec<AwaitedSeal> {
         let view = simulation.view.lock();
         let healthy = self.shared.cluster.healthy();
-        let Some(gateway) = healthy.iter().find_map(|node| view.gateway(*node)) else {
+        let Some(backend) = healthy.iter().find_map(|node| view.backend(*node)) else {
             return Vec::new();
         };
 
         let assets = self.shared.replay.borrow().sealed_assets();
-        awaited_seals(self.scenario, &gateway.ledger().read(), &assets)
+        awaited_seals(self.scenario, &backend.ledger().read(), &assets)
     }
 
     /// Takes the last steps, and returns a report that has no verdicts yet.
@@ -417,8 +417,8 @@ fn client_program(scenario: &Scenario, shared: &Rc<Shared>, setup: &ClusterSetup
 fn newest_block(simulation: &Simulation) -> Option<u64> {
     let view = simulation.view.lock();
     let hosts = simulation.world.nodes().iter();
-    let gateways = hosts.filter_map(|host| view.gateway(host.id()));
-    let heads = gateways.filter_map(|gateway| Some(gateway.ledger().read().head()?.header.index));
+    let backends = hosts.filter_map(|host| view.backend(host.id()));
+    let heads = backends.filter_map(|backend| Some(backend.ledger().read().head()?.header.index));
     heads.max()
 }
 

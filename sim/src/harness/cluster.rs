@@ -19,10 +19,10 @@ use checkers::consensus::agreement::StateDigests;
 use config::Cluster;
 use ledger::{Digest, Genesis, NodeId, PublicKey, Timestamp};
 use parking_lot::Mutex;
-use server::backend::NodeStatus;
+use server::backend::{Monitoring as _, NodeStatus, Reads as _};
 use server::base::seams::Seams;
 use server::byzantine::ByzantineConfig;
-use server::gateway::{Backend as _, Gateway};
+use server::node_backend::NodeBackend;
 use server::start::{NodeConfig, NodeOptions, start};
 use tokio::time::{sleep, timeout};
 
@@ -80,7 +80,7 @@ struct Leadership {
 struct Process {
     /// The number of processes that its machine started before it.
     boot: u64,
-    gateway: Gateway,
+    backend: NodeBackend,
 }
 
 /// Tracks whether a node with a corrupt ledger has detected that.
@@ -105,15 +105,15 @@ struct Divergence {
 /// Shared by the nodes' processes and the world.
 pub(crate) type Shared = Arc<Mutex<ClusterView>>;
 
-/// Gives programs the gateways of the nodes whose ledgers compute correctly.
-pub(crate) fn sound_gateways(case: &RunSpec, view: &Shared) -> crate::clients::program::Gateways {
+/// Gives programs the backends of the nodes whose ledgers compute correctly.
+pub(crate) fn sound_backends(case: &RunSpec, view: &Shared) -> crate::clients::program::Backends {
     let corrupt = case.corrupt_ledgers();
     let view = Arc::clone(view);
     Rc::new(move |node| {
         if corrupt.contains(&node) || timeline::wrong_nodes().contains(&node) {
             return None;
         }
-        view.lock().gateway(node).cloned()
+        view.lock().backend(node).cloned()
     })
 }
 
@@ -191,13 +191,13 @@ impl ClusterView {
             .count()
     }
 
-    /// A node's gateway, available from its start until its next restart. Only its host knows whether the
+    /// A node's backend, available from its start until its next restart. Only its host knows whether the
     /// process is still running.
-    pub(crate) fn gateway(&self, node: u64) -> Option<&Gateway> {
-        self.processes.get(&node).map(|process| &process.gateway)
+    pub(crate) fn backend(&self, node: u64) -> Option<&NodeBackend> {
+        self.processes.get(&node).map(|process| &process.backend)
     }
 
-    /// The boot number of the process that [`Self::gateway`] belongs to.
+    /// The boot number of the process that [`Self::backend`] belongs to.
     pub(crate) fn life(&self, node: u64) -> u64 {
         self.processes.get(&node).map_or(0, |process| process.boot)
     }
@@ -209,7 +209,7 @@ impl ClusterView {
 
     /// The newest version of the rules that is in force on any node.
     pub(crate) fn rules(&self) -> u64 {
-        let ledgers = self.processes.values().map(|process| process.gateway.ledger());
+        let ledgers = self.processes.values().map(|process| process.backend.ledger());
         ledgers
             .filter(|ledger| ledger.read().genesis().is_some())
             .map(|ledger| ledger.read().rules().into())
@@ -226,18 +226,18 @@ impl ClusterView {
         newest.leader
     }
 
-    /// The gateways of all nodes but this one.
-    fn gateways_except(&self, node: u64) -> impl Iterator<Item = &Gateway> {
+    /// The backends of all nodes but this one.
+    fn backends_except(&self, node: u64) -> impl Iterator<Item = &NodeBackend> {
         let others = self.processes.iter().filter(move |(other, _)| **other != node);
-        others.map(|(_, process)| &process.gateway)
+        others.map(|(_, process)| &process.backend)
     }
 
     /// The leader, if it and at least one other node are in a joint configuration, which needs majorities of
     /// the old and the new voters.
     pub(crate) fn leader_of_change(&self) -> Option<u64> {
         let leader = self.leader()?;
-        let is_joint = |gateway: &Gateway| gateway.status().configs.len() > 1;
-        let is_changing = is_joint(self.gateway(leader)?) && self.gateways_except(leader).any(is_joint);
+        let is_joint = |backend: &NodeBackend| backend.status().configs.len() > 1;
+        let is_changing = is_joint(self.backend(leader)?) && self.backends_except(leader).any(is_joint);
         is_changing.then_some(leader)
     }
 
@@ -246,12 +246,12 @@ impl ClusterView {
     pub(crate) fn leader_of_signed(&self) -> Option<u64> {
         let leader = self.leader()?;
         let (newest, certified) = {
-            let ledger = self.gateway(leader)?.ledger().read();
+            let ledger = self.backend(leader)?.ledger().read();
             (ledger.head()?.header.index, ledger.certified())
         };
 
-        let has_applied = |gateway: &Gateway| gateway.ledger().read().applied() >= Some(newest);
-        let is_being_signed = self.gateways_except(leader).any(has_applied) && certified < Some(newest);
+        let has_applied = |backend: &NodeBackend| backend.ledger().read().applied() >= Some(newest);
+        let is_being_signed = self.backends_except(leader).any(has_applied) && certified < Some(newest);
         is_being_signed.then_some(leader)
     }
 
@@ -524,7 +524,7 @@ struct Sampler<'a> {
     node: u64,
     is_corrupt: bool,
     forges_log: bool,
-    gateway: &'a Gateway,
+    backend: &'a NodeBackend,
     view: &'a Shared,
     recorded: LastRecorded,
     /// The applied index and the running digest that were last compared with the other nodes'.
@@ -536,10 +536,10 @@ impl Sampler<'_> {
     /// only once.
     fn sample(&mut self) -> ControlFlow<()> {
         let node = self.node;
-        let status = self.gateway.status();
+        let status = self.backend.status();
         let has_alarm = !status.alarms.is_empty();
 
-        let ledger = self.gateway.ledger().read();
+        let ledger = self.backend.ledger().read();
         let head = ledger.head().map(|block| block.header.index);
         let certified = ledger.certified().zip(head);
         let applied = ledger.applied();
@@ -600,10 +600,10 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
         entropy: machine.entropy,
     };
     let node = start(options, config, seams).await.map_err(|e| e.to_string())?;
-    let gateway = node.gateway().clone();
+    let backend = node.backend().clone();
     let process = Process {
         boot: machine.boot,
-        gateway: gateway.clone(),
+        backend: backend.clone(),
     };
     view.lock().processes.insert(id, process);
 
@@ -611,7 +611,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
         node: id,
         is_corrupt,
         forges_log,
-        gateway: &gateway,
+        backend: &backend,
         view: &view,
         recorded: LastRecorded::default(),
         compared: None,

@@ -11,7 +11,8 @@ use checkers::consensus::agreement::{self, Chains};
 use checkers::consensus::raft::Finding;
 use checkers::wal;
 use ledger::Ledger;
-use server::gateway::{Backend as _, Gateway};
+use server::backend::{Monitoring as _, Reads as _};
+use server::node_backend::NodeBackend;
 
 use crate::env::world::World;
 use crate::faults::timeline::{self, EventKind};
@@ -75,13 +76,13 @@ impl Dishonest {
             .iter()
             .filter(|host| host.is_running() && !self.faulty.contains(&host.id()));
         let honest: Vec<_> = honest
-            .filter_map(|host| Some((host.id(), view.gateway(host.id())?)))
+            .filter_map(|host| Some((host.id(), view.backend(host.id())?)))
             .collect();
 
         let mut found = Vec::new();
-        for (node, gateway) in &honest {
-            self.check_refusals(*node, gateway, &mut found);
-            let forged = self.check_certified(gateway, view);
+        for (node, backend) in &honest {
+            self.check_refusals(*node, backend, &mut found);
+            let forged = self.check_certified(backend, view);
             found.extend(forged.map(|what| (Checker::Forgery, what)));
         }
         if self.forges_log {
@@ -99,8 +100,8 @@ impl Dishonest {
     }
 
     /// Records whose snapshots an honest node has newly refused, and checks that the senders deserved it.
-    fn check_refusals(&mut self, node: u64, gateway: &Gateway, found: &mut Vec<Finding>) {
-        for (sender, notice) in gateway.refused_snapshots() {
+    fn check_refusals(&mut self, node: u64, backend: &NodeBackend, found: &mut Vec<Finding>) {
+        for (sender, notice) in backend.health().refused_snapshots() {
             let is_new = self.refused.insert((node, sender));
             if !is_new {
                 continue;
@@ -119,9 +120,9 @@ impl Dishonest {
     }
 
     /// Compares an honest node's newest certified block with the forger's true one.
-    fn check_certified(&mut self, honest: &Gateway, view: &ClusterView) -> Option<String> {
+    fn check_certified(&mut self, honest: &NodeBackend, view: &ClusterView) -> Option<String> {
         let forger = *self.forgers.first()?;
-        let truth = view.gateway(forger)?.ledger().read();
+        let truth = view.backend(forger)?.ledger().read();
         let ledger = honest.ledger().read();
 
         // There is nothing to compare with until the forger has applied that entry too.
@@ -137,19 +138,19 @@ impl Dishonest {
     }
 
     /// Checks what must hold for the honest nodes even though the leader forges the log.
-    fn check_forged_log(&mut self, world: &World, honest: &[(u64, &Gateway)], found: &mut Vec<Finding>) {
+    fn check_forged_log(&mut self, world: &World, honest: &[(u64, &NodeBackend)], found: &mut Vec<Finding>) {
         let clocks = world.nodes().iter().map(|host| host.clock().now_ms());
         let latest_clock_ms = clocks.max().unwrap_or(0);
 
         let mut uncertified = Vec::new();
-        for &(node, gateway) in honest {
-            if let Some(alarm) = gateway.status().alarms.first() {
+        for &(node, backend) in honest {
+            if let Some(alarm) = backend.status().alarms.first() {
                 found.push((
                     Checker::Alarm,
                     format!("n{node} is honest, but raised an alarm: {alarm}"),
                 ));
             }
-            if let Some(why) = gateway.checkpoint_problem() {
+            if let Some(why) = backend.health().checkpoint_problem() {
                 found.push((
                     Checker::Upkeep,
                     format!(
@@ -159,7 +160,7 @@ impl Dishonest {
                 ));
             }
 
-            let ledger = gateway.ledger().read();
+            let ledger = backend.ledger().read();
             if ledger.now().get() > latest_clock_ms + HOUR_MS {
                 found.push((
                     Checker::Time,
@@ -186,7 +187,7 @@ impl Dishonest {
     }
 
     /// Checks the newest of a node's blocks for which a forger could present a certificate.
-    fn check_blocks(&mut self, ledger: &Ledger, honest: &[(u64, &Gateway)], found: &mut Vec<Finding>) {
+    fn check_blocks(&mut self, ledger: &Ledger, honest: &[(u64, &NodeBackend)], found: &mut Vec<Finding>) {
         let mut certifiable = None;
         for block in ledger.blocks(0, usize::MAX) {
             let index = block.header.index;

@@ -24,7 +24,7 @@ use crate::clients::workload::{self, parties};
 use crate::env::clock::EPOCH_MS;
 
 use crate::faults::{Fault, Order, Plan, Step};
-use crate::harness::cluster::{ClusterSetup, ClusterView, sound_gateways};
+use crate::harness::cluster::{ClusterSetup, ClusterView, sound_backends};
 use crate::harness::dishonest::Dishonest;
 use crate::harness::final_phase_faults::FinalPhaseFaults;
 use crate::harness::ledger_fuzz;
@@ -247,7 +247,7 @@ impl<'a> Run<'a> {
             end_ms: case.duration_ms,
             history: Arc::clone(&history),
             services: Arc::clone(&services),
-            gateways: sound_gateways(case, &view),
+            backends: sound_backends(case, &view),
             sites: None,
         };
         let simulation = Simulation {

@@ -49,7 +49,7 @@ pub(crate) enum ProgramTurn {
 }
 
 /// A running cluster. Fields are dropped in declaration order, and drops can appear in the trace: the programs
-/// must be killed before the nodes stop, and `view`, which holds the nodes' gateways, must be last.
+/// must be killed before the nodes stop, and `view`, which holds the nodes' backends, must be last.
 pub(crate) struct Simulation {
     pub(crate) programs: Programs,
     pub(crate) world: World,

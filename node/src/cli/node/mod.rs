@@ -165,14 +165,14 @@ impl Node {
         let disk = self.disk_directory();
         let node = start(settings.options, settings.config, seams, &disk).await?;
         if let Some(channel) = parent.channel {
-            node.gateway().enable_fault_injection(channel);
+            node.backend().enable_fault_injection(channel);
         }
 
         let stopped = tokio::select! {
             _ = interrupt.recv() => None,
             _ = terminate.recv() => None,
             () = parent.ended => None,
-            never = monitor.run(node.gateway()) => match never {},
+            never = monitor.run(node.backend()) => match never {},
             why = node.stopped() => Some(why),
             why = disk_location::lost(&disk) => Some(why),
         };

@@ -8,8 +8,7 @@ use std::path::{Path, PathBuf};
 use admin::{cluster_file, member_files};
 use config::{Cluster, Member};
 use ledger::NodeId;
-use server::backend::Backend as _;
-use server::gateway::Gateway;
+use server::node_backend::NodeBackend;
 
 /// A file's inode, size and time of change; `None` if it is missing.
 type Stamp = Option<(u64, u64, i64, i64)>;
@@ -75,7 +74,7 @@ impl MemberMonitor {
 
     /// Reads the files again if they have changed. A node may be added to the file before or after it joins,
     /// so each call compares both.
-    pub(crate) async fn update(&mut self, gateway: &Gateway) {
+    pub(crate) async fn update(&mut self, backend: &NodeBackend) {
         let has_changed = match &mut self.watched {
             Some(watched) => watched.has_changed().await,
             None => true,
@@ -88,12 +87,12 @@ impl MemberMonitor {
         // until it dials that member.
         for node in &self.listed {
             if self.peers.get(&node.id) != Some(&node.peer) {
-                gateway.report_peer_address(node.id, node.peer.clone());
+                backend.report_peer_address(node.id, node.peer.clone());
                 self.peers.insert(node.id, node.peer.clone());
             }
         }
 
-        let status = gateway.status();
+        let status = backend.health().status();
         let members = [status.voters, status.learners].concat();
         for node in self.listed.iter().filter(|node| members.contains(&node.id)) {
             if self.known.get(&node.id) != Some(&node.api) {
@@ -102,7 +101,7 @@ impl MemberMonitor {
                     api = node.api,
                     "found a member's new address in the cluster file"
                 );
-                gateway.report_member_api(node.id, node.api.clone());
+                backend.health().report_member_api(node.id, node.api.clone());
                 self.known.insert(node.id, node.api.clone());
             }
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use config::HttpsFiles;
 use config::https::HttpsIdentity;
 use server::base::seams::{Clock as _, SystemClock};
-use server::gateway::Gateway;
+use server::node_backend::NodeBackend;
 use tokio::signal::unix::Signal;
 use tokio::time::timeout;
 
@@ -38,7 +38,7 @@ pub struct HostMonitor {
 
 impl HostMonitor {
     /// Keeps the node informed until this future is dropped.
-    pub async fn run(mut self, gateway: &Gateway) -> ! {
+    pub async fn run(mut self, backend: &NodeBackend) -> ! {
         let mut low_on = None;
         loop {
             let directory = self.directory.clone();
@@ -50,8 +50,8 @@ impl HostMonitor {
                 .as_ref()
                 .and_then(|(https, _)| Some(https.expires()?.get()));
             host.dropped_log_lines = self.log.dropped();
-            gateway.report_host(host, SystemClock.now());
-            self.members.update(gateway).await;
+            backend.health().report_host(host, SystemClock.now());
+            self.members.update(backend).await;
             if timeout(EVERY, self.hangup.recv()).await.is_ok() {
                 self.reload();
                 self.members.read().await;

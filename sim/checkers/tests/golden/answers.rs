@@ -11,14 +11,10 @@ use checkers::history::{History, Query, Shown};
 use checkers::oracle::book::Book;
 use checkers::oracle::comparison::Payload;
 use config::Cluster as Config;
-use ed25519_dalek::Signer as _;
-use futures::future::{BoxFuture, ready};
 use ledger::{Action, Envelope, Epoch, Ledger, Nonce, PublicKey, Signature};
 use parking_lot::RwLock;
 use serde_json::{Map, Value, json};
-use server::archive::ArchiveStatus;
-use server::backend::{Backend, NodeStatus, Receipt, RequestError};
-use server::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
+use server::backend::BareLedger;
 use tower::ServiceExt as _;
 
 use super::common::{Cluster, node_key, public, script};
@@ -68,63 +64,6 @@ pub(super) fn book() -> Book {
     Node::new().book
 }
 
-/// A backend that serves reads from a ledger and rejects all writes.
-struct ReadOnlyBackend(Arc<RwLock<Ledger>>);
-
-impl Backend for ReadOnlyBackend {
-    fn submit(&self, _: Action, _: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, RequestError>> {
-        Box::pin(ready(Err(RequestError::Stopping)))
-    }
-
-    fn submit_envelope(&self, _: Envelope) -> BoxFuture<'_, Result<Receipt, RequestError>> {
-        Box::pin(ready(Err(RequestError::Stopping)))
-    }
-
-    fn barrier(&self) -> BoxFuture<'_, Result<(), RequestError>> {
-        Box::pin(ready(Ok(())))
-    }
-
-    fn ledger(&self) -> &Arc<RwLock<Ledger>> {
-        &self.0
-    }
-
-    fn readable(&self, _: Epoch) -> BoxFuture<'_, Result<(), RequestError>> {
-        Box::pin(ready(Ok(())))
-    }
-
-    fn archive(&self) -> ArchiveStatus {
-        ArchiveStatus::default()
-    }
-
-    fn status(&self) -> NodeStatus {
-        NodeStatus::default()
-    }
-
-    fn signed(&self, _: u64) -> BoxFuture<'_, bool> {
-        Box::pin(ready(true))
-    }
-
-    fn has_signed(&self, _: u64) -> bool {
-        true
-    }
-
-    fn obey(&self, _: AdminCommand) -> BoxFuture<'_, Result<AdminOutcome, AdminError>> {
-        Box::pin(ready(Err(AdminError::Repeated)))
-    }
-
-    fn node_key(&self) -> PublicKey {
-        public(&node_key(1))
-    }
-
-    fn sign(&self, message: &[u8]) -> Signature {
-        Signature(node_key(1).sign(message).to_bytes())
-    }
-
-    fn nonce(&self) -> Nonce {
-        Nonce::default()
-    }
-}
-
 /// The product's API over a log, and the oracle's books for the same log.
 pub(super) struct Node {
     book: Book,
@@ -154,7 +93,7 @@ impl Node {
         let log: BTreeMap<u64, Payload> = entries
             .map(|(index, bytes)| (*index, Payload::App(Bytes::from(bytes.clone()))))
             .collect();
-        let backend = ReadOnlyBackend(Arc::new(RwLock::new(cluster.ledger)));
+        let backend = BareLedger::new(Arc::new(RwLock::new(cluster.ledger)), node_key(1));
         Node {
             book: Compared::of(&log).book,
             router: server::api::router(Arc::new(backend), &Config::shipped()),

@@ -175,7 +175,7 @@ impl Running {
             cluster.genesis.clone(),
             Arc::clone(&cluster.history),
             Arc::clone(&cluster.services),
-            Rc::clone(&cluster.gateways),
+            Rc::clone(&cluster.backends),
         );
         let exchange = Exchange::new(&member_nodes, spec.timeout_ms);
         let relays = Vec::from_iter(exchange.relays().chain([&relay]).cloned());

@@ -45,8 +45,8 @@ use crate::support::trace::{self, Origin};
 /// When programs start if the cluster has no leader yet.
 const LATEST_START_MS: u64 = 1_000;
 
-/// Returns the gateway of a node's latest process, unless its ledger is made to compute wrongly.
-pub(crate) type Gateways = Rc<dyn Fn(u64) -> Option<server::gateway::Gateway>>;
+/// Returns the backend of a node's latest process, unless its ledger is made to compute wrongly.
+pub(crate) type Backends = Rc<dyn Fn(u64) -> Option<server::node_backend::NodeBackend>>;
 
 /// What programs need to know about the run.
 pub(crate) struct Cluster {
@@ -58,7 +58,7 @@ pub(crate) struct Cluster {
     pub(crate) end_ms: u64,
     pub(crate) history: Arc<Mutex<History>>,
     pub(crate) services: Arc<Mutex<Services>>,
-    pub(crate) gateways: Gateways,
+    pub(crate) backends: Backends,
     /// Present in a community with the cluster's market.
     pub(crate) sites: Option<Rc<dyn SiteApi>>,
 }

@@ -19,7 +19,7 @@ use protocol::input::query::FORM;
 use serde_json::Value;
 use server::api;
 
-use super::{Gateways, reads, seals};
+use super::{Backends, reads, seals};
 use crate::clients::history_file;
 use crate::clients::workload::http::{self, NoResponse, outcome_of};
 use crate::clients::workload::{attempt_of, check_response, lacks_leader, record_attempt};
@@ -32,7 +32,7 @@ pub(super) struct Recorder {
     genesis: Genesis,
     history: Arc<Mutex<History>>,
     services: Arc<Mutex<Services>>,
-    gateways: Gateways,
+    backends: Backends,
     /// Shared by all clones.
     write_count: Rc<Cell<u64>>,
 }
@@ -62,14 +62,14 @@ impl Recorder {
         genesis: Genesis,
         history: Arc<Mutex<History>>,
         services: Arc<Mutex<Services>>,
-        gateways: Gateways,
+        backends: Backends,
     ) -> Self {
         Recorder {
             program,
             genesis,
             history,
             services,
-            gateways,
+            backends,
             write_count: Rc::default(),
         }
     }
@@ -188,8 +188,8 @@ impl Recorder {
         timeline::note(EventKind::ProgramCall(attempt));
         if let Some(write) = call.write {
             self.end_write(write, call.node, &response);
-            if let (Ok(response), Some(gateway)) = (&response, (self.gateways)(call.node)) {
-                seals::record(&self.history, now_ms, call.node, &response.body, &gateway);
+            if let (Ok(response), Some(backend)) = (&response, (self.backends)(call.node)) {
+                seals::record(&self.history, now_ms, call.node, &response.body, &backend);
             }
         }
         if let (Some(read), Ok(response)) = (call.read, &response) {

@@ -4,16 +4,17 @@ use checkers::history::History;
 use ledger::{Epoch, Ledger};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use server::gateway::{Backend as _, Gateway};
+use server::backend::Reads as _;
+use server::node_backend::NodeBackend;
 
 use crate::clients::workload::record_seals;
 
-/// Records the seals of a response from `node`, which has this gateway.
-pub(super) fn record(history: &Mutex<History>, now_ms: u64, node: u64, body: &Value, gateway: &Gateway) {
+/// Records the seals of a response from `node`, which has this backend.
+pub(super) fn record(history: &Mutex<History>, now_ms: u64, node: u64, body: &Value, backend: &NodeBackend) {
     record_seals(history, now_ms, node, body);
     // `balancing.sealEpochs` only counts the seals of each epoch, so they are looked up.
     for summary in body.as_array().into_iter().flatten() {
-        if let Some(listed) = list(summary, &gateway.ledger().read()) {
+        if let Some(listed) = list(summary, &backend.ledger().read()) {
             record_seals(history, now_ms, node, &listed);
         }
     }

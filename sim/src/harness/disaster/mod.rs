@@ -137,7 +137,7 @@ pub(crate) fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result
 /// Runs the checkers once all processes are stopped, and completes the report. `failure` says why the
 /// operator didn't succeed.
 fn conclude(site: &mut Site, at_ms: u64, failure: Option<String>, report: &mut Report) {
-    site.gateways.clear();
+    site.backends.clear();
 
     let mut violations = site.certificates.check(report);
     report.checked(Checker::Alarm, site.nodes, "node(s) without an unexpected one");
@@ -201,11 +201,11 @@ async fn client(site: SharedSite, mut http: Http, mut rng: Rng) -> Result<(), St
     loop {
         tokio::time::sleep(Duration::from_millis(rng.within(50..=400))).await;
         let node = rng.within(1..=site.borrow().nodes);
-        let Some(gateway) = site.borrow().gateways.get(&node).cloned() else {
+        let Some(backend) = site.borrow().backends.get(&node).cloned() else {
             continue;
         };
 
-        let newest = site::newest_epoch(&gateway);
+        let newest = site::newest_epoch(&backend);
         let epoch = newest.map_or(1, |epoch| epoch.get() + 1);
         let consumption = rng.within(1..=1_000_000);
         let value =

@@ -10,9 +10,9 @@ use checkers::Checker;
 use ledger::log::generation::Lineage;
 use ledger::query::certificate;
 use ledger::{AssetId, Epoch, NodeId, Revision};
-use server::backend::NodeStatus;
+use server::backend::{Archives as _, Monitoring as _, NodeStatus, Reads as _};
 use server::base::seams::Seams;
-use server::gateway::{Backend as _, Gateway};
+use server::node_backend::NodeBackend;
 use server::start::{Home, NodeOptions, start};
 
 use super::certificates::{Certificates, Certified};
@@ -49,8 +49,8 @@ pub(super) struct Site {
     pub(super) recovered_on: Option<NodeId>,
     /// Nodes that the operator keeps down.
     pub(super) kept_down: BTreeSet<NodeId>,
-    /// The gateway of each node's latest process.
-    pub(super) gateways: BTreeMap<NodeId, Gateway>,
+    /// The backend of each node's latest process.
+    pub(super) backends: BTreeMap<NodeId, NodeBackend>,
     /// Faults that the operator has requested and that are not scheduled yet.
     pub(super) requested: Vec<Step>,
     pub(super) certificates: Certificates,
@@ -77,7 +77,7 @@ impl Site {
             restored_keys: BTreeSet::new(),
             lineages: (1..=nodes).map(|node| (node, Lineage::default())).collect(),
             kept_down: BTreeSet::new(),
-            gateways: BTreeMap::new(),
+            backends: BTreeMap::new(),
             requested: Vec::new(),
             certificates: Certificates::default(),
             market: Market::default(),
@@ -89,18 +89,18 @@ impl Site {
 
     /// The leader of the newest term that any node knows.
     pub(super) fn leader(&self) -> Option<NodeId> {
-        let statuses = self.gateways.values().map(|gateway| gateway.status());
+        let statuses = self.backends.values().map(|backend| backend.status());
         statuses.max_by_key(|status| status.term)?.leader
     }
 
     /// Checks that a node refuses only the forger's snapshots and raises no alarm. Only the run's first
     /// violation is recorded.
-    fn check_complaints(&mut self, gateway: &Gateway, status: &NodeStatus) {
+    fn check_complaints(&mut self, backend: &NodeBackend, status: &NodeStatus) {
         let node = status.node;
         // After a rollback, honest nodes have different histories and rightly complain.
-        let is_rolled_back = self.certificates.rolled_back.contains(&gateway.lineage());
+        let is_rolled_back = self.certificates.rolled_back.contains(&backend.lineage());
 
-        for (sender, notice) in gateway.refused_snapshots() {
+        for (sender, notice) in backend.health().refused_snapshots() {
             if self.forger == Some(sender) {
                 if !self.reached.contains(&REFUSED) {
                     self.reached.push(REFUSED);
@@ -121,7 +121,7 @@ impl Site {
 /// A node's process.
 pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), String> {
     let id = machine.id;
-    site.borrow_mut().gateways.remove(&id);
+    site.borrow_mut().backends.remove(&id);
     if site.borrow().kept_down.contains(&id) {
         return std::future::pending().await;
     }
@@ -155,23 +155,23 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
     let node = start(options, config, seams)
         .await
         .map_err(|error| error.to_string())?;
-    site.borrow_mut().gateways.insert(id, node.gateway().clone());
+    site.borrow_mut().backends.insert(id, node.backend().clone());
 
     tokio::select! {
         biased;
         why = node.stopped() => {
-            site.borrow_mut().superseded += u64::from(node.gateway().is_superseded());
+            site.borrow_mut().superseded += u64::from(node.backend().health().is_superseded());
             Err(why)
         }
-        never = collect(&site, node.gateway()) => never,
+        never = collect(&site, node.backend()) => never,
     }
 }
 
 /// Passes every certificate and clearing of a node to the checkers, and reports unexpected alarms.
-async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
+async fn collect(site: &SharedSite, backend: &NodeBackend) -> Result<(), String> {
     let mut collector = Collector {
         site,
-        gateway,
+        backend,
         collected: BTreeSet::new(),
         revisions: BTreeMap::new(),
     };
@@ -183,16 +183,16 @@ async fn collect(site: &SharedSite, gateway: &Gateway) -> Result<(), String> {
         collector.collect_clearings().await;
         collector.collect_certificates().await;
 
-        let status = gateway.status();
+        let status = backend.status();
         recorded.record_changes(status.node, &status, None);
-        site.borrow_mut().check_complaints(gateway, &status);
+        site.borrow_mut().check_complaints(backend, &status);
     }
 }
 
 /// Passes what one process has to the checkers.
 struct Collector<'a> {
     site: &'a SharedSite,
-    gateway: &'a Gateway,
+    backend: &'a NodeBackend,
     /// The epochs whose certificate was collected, and those of the market.
     collected: BTreeSet<Epoch>,
     /// The revision at which each epoch of the market was last collected.
@@ -202,19 +202,19 @@ struct Collector<'a> {
 impl Collector<'_> {
     /// Collects the epochs of the market that are new or have changed.
     async fn collect_clearings(&mut self) {
-        let gateway = self.gateway;
+        let backend = self.backend;
         let mut traded: Vec<Epoch> = Vec::new();
-        for (_, market) in gateway.ledger().read().markets() {
+        for (_, market) in backend.ledger().read().markets() {
             traded.extend(market.clearings().keys());
         }
 
         for epoch in traded {
-            let revision = gateway.ledger().read().revision(epoch);
-            if self.revisions.get(&epoch) != Some(&revision) && gateway.readable(epoch).await.is_ok() {
+            let revision = backend.ledger().read().revision(epoch);
+            if self.revisions.get(&epoch) != Some(&revision) && backend.readable(epoch).await.is_ok() {
                 self.site
                     .borrow_mut()
                     .market
-                    .collect(&gateway.ledger().read(), epoch);
+                    .collect(&backend.ledger().read(), epoch);
                 self.revisions.insert(epoch, revision);
                 self.collected.insert(epoch);
             }
@@ -223,12 +223,12 @@ impl Collector<'_> {
 
     /// Collects the certificates that are new.
     async fn collect_certificates(&mut self) {
-        let gateway = self.gateway;
-        let epochs: Vec<Epoch> = gateway.ledger().read().epochs().collect();
+        let backend = self.backend;
+        let epochs: Vec<Epoch> = backend.ledger().read().epochs().collect();
         for epoch in epochs {
             if !self.collected.contains(&epoch)
-                && gateway.readable(epoch).await.is_ok()
-                && certified(self.site, gateway, epoch).is_some()
+                && backend.readable(epoch).await.is_ok()
+                && certified(self.site, backend, epoch).is_some()
             {
                 self.collected.insert(epoch);
             }
@@ -237,8 +237,8 @@ impl Collector<'_> {
 }
 
 /// The newest epoch with a value of [`METER`]. Those count from 1, while the market's are in the present.
-pub(super) fn newest_epoch(gateway: &Gateway) -> Option<Epoch> {
-    gateway
+pub(super) fn newest_epoch(backend: &NodeBackend) -> Option<Epoch> {
+    backend
         .ledger()
         .read()
         .epochs()
@@ -246,8 +246,8 @@ pub(super) fn newest_epoch(gateway: &Gateway) -> Option<Epoch> {
 }
 
 /// The first seal of a readable epoch, if it has a valid certificate. Also passes it to the checker.
-pub(super) fn certified(site: &SharedSite, gateway: &Gateway, epoch: Epoch) -> Option<Certified> {
-    let ledger = gateway.ledger().read();
+pub(super) fn certified(site: &SharedSite, backend: &NodeBackend, epoch: Epoch) -> Option<Certified> {
+    let ledger = backend.ledger().read();
     let meter = AssetId::try_from(METER).ok()?;
     let block = ledger.seal_record(&meter, epoch, Some(0))?.index;
     if Some(block) > ledger.certified() {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use checkers::Checker;
 use checkers::Violation;
 use checkers::evidence::Evidence;
-use server::gateway::Backend as _;
+use server::backend::{Monitoring as _, Reads as _};
 
 use super::Observer;
 use crate::env::world::World;
@@ -22,7 +22,7 @@ impl Observer {
 
         let has_news = self.changes.look(world);
         if self.changes.take_due(at_ms, has_news) {
-            let leader = view.leader().and_then(|leader| view.gateway(leader));
+            let leader = view.leader().and_then(|leader| view.backend(leader));
             let voters = leader.map(|leader| leader.status().configs).unwrap_or_default();
             self.topology.look(world, &voters);
         }
@@ -33,10 +33,10 @@ impl Observer {
             .iter()
             .filter(|host| host.is_running() && host.has_worked());
         for node in active.map(|host| host.id()) {
-            let Some(gateway) = view.gateway(node).cloned() else {
+            let Some(backend) = view.backend(node).cloned() else {
                 continue;
             };
-            let ledger = gateway.ledger().read();
+            let ledger = backend.ledger().read();
             let is_honest = !forgers.contains(&node) && !self.corrupt_ledgers.contains(&node);
             different_block = different_block.or(self.blocks.look(node, view.life(node), &ledger, is_honest));
 

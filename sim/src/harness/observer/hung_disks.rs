@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use checkers::Checker;
 use checkers::monitor::Monitor;
-use server::gateway::Backend as _;
 
 use crate::env::world::World;
 use crate::harness::cluster::ClusterView;
@@ -52,13 +51,13 @@ impl HungDisks {
             let node = host.id();
             let is_stalled = host.is_awake(now) && host.disk().is_log_stalled();
 
-            let gateway = cluster_view.gateway(node);
+            let backend = cluster_view.backend(node);
             if self
                 .stalled
-                .expires(node, is_stalled && gateway.is_some(), now, REPORT_MS)
+                .expires(node, is_stalled && backend.is_some(), now, REPORT_MS)
             {
-                let is_reported =
-                    gateway.is_some_and(|gateway| gateway.health().disk_wait.as_secs() >= REPORTED_S);
+                let is_reported = backend
+                    .is_some_and(|backend| backend.health().report().disk_wait.as_secs() >= REPORTED_S);
                 let what = format!("n{node} doesn't report that its disk has hung for {REPORT_MS} ms");
                 watch.complain(now, Checker::Liveness, (!is_reported).then_some(what));
                 watch.count("a hung disk reported", is_reported.into());

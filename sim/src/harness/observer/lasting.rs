@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use checkers::consensus::lasting::{Ending, Lasting, Period, Sample, Write};
 use checkers::consensus::situation::{Condition, Grade, MAX_SYNC_MS, Situation};
-use server::gateway::{Backend as _, Gateway};
+use server::backend::Reads as _;
+use server::node_backend::NodeBackend;
 
 use super::Observer;
 use super::connectivity::{gets_through, linked};
@@ -111,11 +112,11 @@ impl Observer {
         }
     }
 
-    /// The gateways of the running nodes whose ledgers compute correctly.
-    fn sound_gateways<'a>(&self, world: &World, view: &'a ClusterView) -> Vec<&'a Gateway> {
+    /// The backends of the running nodes whose ledgers compute correctly.
+    fn sound_backends<'a>(&self, world: &World, view: &'a ClusterView) -> Vec<&'a NodeBackend> {
         let running = world.nodes().iter().filter(|host| host.is_running());
         let sound = running.filter(|host| !self.corrupt_ledgers.contains(&host.id()));
-        sound.filter_map(|host| view.gateway(host.id())).collect()
+        sound.filter_map(|host| view.backend(host.id())).collect()
     }
 
     /// The leader, and how far any node with a correct ledger has come.
@@ -125,8 +126,8 @@ impl Observer {
             leader: view.leader(),
             ..Sample::default()
         };
-        for gateway in self.sound_gateways(world, view) {
-            let ledger = gateway.ledger().read();
+        for backend in self.sound_backends(world, view) {
+            let ledger = backend.ledger().read();
             sample.newest_block = sample
                 .newest_block
                 .max(ledger.head().map(|block| block.header.index));
@@ -138,8 +139,8 @@ impl Observer {
     /// The condition of the voters and their links. It is empty while no progress is promised, such as during
     /// a change of voters.
     fn situation(&self, world: &World, view: &ClusterView) -> Situation {
-        let gateways = self.sound_gateways(world, view).into_iter();
-        let newest = gateways.max_by_key(|gateway| gateway.ledger().read().applied());
+        let backends = self.sound_backends(world, view).into_iter();
+        let newest = backends.max_by_key(|backend| backend.ledger().read().applied());
         let Some(newest) = newest else {
             return Situation::default();
         };
@@ -149,7 +150,7 @@ impl Observer {
 
         // Until an admin has endorsed the voters, a node that needs a snapshot may be unable to catch up.
         let rules = newest.ledger().read().rules();
-        if rules >= ledger::checkpoint::RULES && newest.health().unendorsed > 0 {
+        if rules >= ledger::checkpoint::RULES && newest.health().report().unendorsed > 0 {
             return Situation::default();
         }
 
@@ -198,7 +199,7 @@ impl Observer {
         world: &World,
         view: &ClusterView,
         voters: &BTreeSet<u64>,
-        newest: &Gateway,
+        newest: &NodeBackend,
     ) -> BTreeSet<u64> {
         let mut doubtful: BTreeSet<u64> = voters - &self.healthy_members();
         doubtful.extend(&self.dishonest);
@@ -220,7 +221,7 @@ struct Survey<'a, F> {
     world: &'a World,
     view: &'a ClusterView,
     /// The node that has applied the most entries.
-    newest: &'a Gateway,
+    newest: &'a NodeBackend,
     voters: &'a BTreeSet<u64>,
     /// The voters' machines.
     hosts: Vec<&'a Host>,
@@ -234,7 +235,7 @@ impl<F: Fn(u64, u64) -> bool> Survey<'_, F> {
     fn condition(&self, host: &Host) -> Condition {
         let world = self.world;
         let node = host.id();
-        let responds = host.is_awake(world.now_ms()) && self.view.gateway(node).is_some();
+        let responds = host.is_awake(world.now_ms()) && self.view.backend(node).is_some();
         // Among several voters, every linked majority has a node that clients can reach.
         let serves_nobody = self.voters.len() == 1 && !world.net().is_diallable(host.ip());
 
@@ -262,7 +263,7 @@ impl<F: Fn(u64, u64) -> bool> Survey<'_, F> {
             Condition::SmallMtu
         } else if host.disk().faults().slow_sync == PerMillion::NEVER {
             Condition::Healthy
-        } else if self.newest.health().timing.request_ms >= MIN_REQUEST_MS {
+        } else if self.newest.health().report().timing.request_ms >= MIN_REQUEST_MS {
             Condition::Slow
         } else {
             Condition::Doubtful

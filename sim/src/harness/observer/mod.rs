@@ -44,8 +44,8 @@ use checkers::storage::failstop::{Damaged, FailStop};
 use checkers::storage::retention::Retention;
 use ledger::Ledger;
 use server::archive::ArchiveStatus;
-use server::backend::NodeStatus;
-use server::gateway::{Backend as _, Gateway};
+use server::backend::{Archives as _, Monitoring as _, NodeStatus, Reads as _};
+use server::node_backend::NodeBackend;
 
 use crate::clients::workload::roster;
 use crate::env::clock::EPOCH_MS;
@@ -256,8 +256,10 @@ impl Observer {
     fn count_broken_links(&mut self, world: &World) {
         let view = self.cluster_view.lock();
         let running = world.nodes().iter().filter(|host| host.is_running());
-        let gateways = running.filter_map(|host| view.gateway(host.id()));
-        self.broken_links += gateways.filter(|gateway| gateway.has_broken_link()).count() as u64;
+        let backends = running.filter_map(|host| view.backend(host.id()));
+        self.broken_links += backends
+            .filter(|backend| backend.health().has_broken_link())
+            .count() as u64;
     }
 
     /// Samples every running node. `full_check` adds the expensive checks, including those of the cluster as
@@ -270,13 +272,13 @@ impl Observer {
         let is_due = |host: &&Host| host.is_running() && (full_check || host.has_worked());
         for host in world.nodes().iter().filter(is_due) {
             let node = host.id();
-            let Some(gateway) = cluster_view.gateway(node) else {
+            let Some(backend) = cluster_view.backend(node) else {
                 continue;
             };
 
-            // The block releases the ledger's lock before the gateway is asked for anything else.
+            // The block releases the ledger's lock before the backend is asked for anything else.
             let sample = {
-                let ledger = gateway.ledger().read();
+                let ledger = backend.ledger().read();
                 if !full_check && !self.has_new_entries(node, &ledger) {
                     continue;
                 }
@@ -289,12 +291,12 @@ impl Observer {
             });
 
             if full_check {
-                self.check_waiting_requests(now, host, cluster_view.life(node), gateway);
+                self.check_waiting_requests(now, host, cluster_view.life(node), backend);
             }
 
             let is_newly_committed = sample.applied > self.watch.committed_to();
             if is_newly_committed || full_check {
-                let status = gateway.status();
+                let status = backend.status();
                 let reported = monitor::NodeStatus {
                     leads: (status.leader == Some(node)).then_some(status.term),
                     applied: sample.applied,
@@ -302,8 +304,8 @@ impl Observer {
                     life: cluster_view.life(node),
                 };
                 self.watch.look_at_node(now, node, &reported);
-                self.count_archive_activity(node, gateway.archive());
-                statuses.push((gateway, status));
+                self.count_archive_activity(node, backend.archive());
+                statuses.push((backend, status));
             }
         }
 
@@ -359,10 +361,10 @@ impl Observer {
     }
 
     /// Checks that no request waits at a node for too long.
-    fn check_waiting_requests(&mut self, now: u64, host: &Host, boot: u64, gateway: &Gateway) {
+    fn check_waiting_requests(&mut self, now: u64, host: &Host, boot: u64, backend: &NodeBackend) {
         // A paused node can't answer its waiting requests.
         let waiting = if host.is_awake(now) {
-            gateway.waiting()
+            backend.gateway().waiting()
         } else {
             Vec::new()
         };
@@ -481,8 +483,8 @@ impl Observer {
 }
 
 /// Whether Raft's membership matches the one recorded in the ledger.
-fn membership_converged(gateway: &Gateway, status: &NodeStatus) -> bool {
-    let ledger = gateway.ledger().read();
+fn membership_converged(backend: &NodeBackend, status: &NodeStatus) -> bool {
+    let ledger = backend.ledger().read();
     let wanted = ledger.members();
     let is_member = |node: &u64| status.voters.contains(node) || status.learners.contains(node);
     status.configs == [wanted.voters.clone()]
@@ -491,8 +493,8 @@ fn membership_converged(gateway: &Gateway, status: &NodeStatus) -> bool {
 }
 
 /// What all members must agree on once the cluster has recovered.
-fn view(gateway: &Gateway, status: &NodeStatus) -> View {
-    let ledger = gateway.ledger().read();
+fn view(backend: &NodeBackend, status: &NodeStatus) -> View {
+    let ledger = backend.ledger().read();
     View {
         term: status.term,
         leader: status.leader,

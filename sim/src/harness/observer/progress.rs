@@ -7,8 +7,8 @@
 
 use checkers::Checker;
 use checkers::wording;
-use server::backend::NodeStatus;
-use server::gateway::{Backend as _, Gateway};
+use server::backend::{Monitoring as _, NodeStatus, Reads as _};
+use server::node_backend::NodeBackend;
 
 use super::connectivity::{Connectivity, largest_majority, linked};
 use super::{Observer, membership_converged, view};
@@ -27,7 +27,7 @@ impl Observer {
         &mut self,
         world: &World,
         cluster_view: &ClusterView,
-        statuses: &[(&Gateway, NodeStatus)],
+        statuses: &[(&NodeBackend, NodeStatus)],
     ) {
         let now = world.now_ms();
 
@@ -47,14 +47,14 @@ impl Observer {
         // The final checks cut power again, and without a majority there is no leader to follow.
         let is_quiet = has_majority && self.have_faults_ended(world, cluster_view);
         let is_quiet = self.quiet.after(self.grace_ms, now, is_quiet);
-        let is_converged = newest.is_some_and(|(gateway, status)| membership_converged(gateway, status));
+        let is_converged = newest.is_some_and(|(backend, status)| membership_converged(backend, status));
 
         // Only members must recover, because other nodes follow no leader.
         let views = (is_quiet && is_converged).then(|| {
             let is_member = |node| status.voters.contains(node) || status.learners.contains(node);
             let members = statuses.iter().filter(|(_, own)| is_member(&own.node));
             members
-                .map(|(gateway, own)| (own.node, view(gateway, own)))
+                .map(|(backend, own)| (own.node, view(backend, own)))
                 .collect()
         });
         self.watch.look_at_all(now, views.as_ref());
@@ -98,7 +98,7 @@ impl Observer {
 
         // A node that is still starting receives no messages yet.
         let healthy = self.healthy_members();
-        nodes.retain(|node| healthy.contains(node) && cluster_view.gateway(*node).is_some());
+        nodes.retain(|node| healthy.contains(node) && cluster_view.backend(*node).is_some());
         let serving = self.serving.after(self.grace_ms, now, majority(&nodes));
 
         self.watch.stability.look(now, stable.as_deref());
@@ -146,7 +146,7 @@ impl Observer {
             .filter(|host| host.is_running())
             .map(Host::id);
         for node in running.filter(|node| left.contains(node) && !status.voters.contains(node)) {
-            let own_status = cluster_view.gateway(node).map(|gateway| gateway.status());
+            let own_status = cluster_view.backend(node).map(|backend| backend.status());
             if own_status.is_some_and(|own_status| own_status.voters.contains(&node)) {
                 self.watch.count("a removed node which thinks that it votes", 1);
             }
@@ -161,7 +161,7 @@ impl Observer {
         let newer =
             running.filter(|host| host.is_newer() && !sole_voter && !self.excused.contains(&host.id()));
         let applied = newer.filter_map(|host| {
-            let applied = cluster_view.gateway(host.id())?.ledger().read().applied();
+            let applied = cluster_view.backend(host.id())?.ledger().read().applied();
             Some((host.id(), applied.unwrap_or(0)))
         });
 
@@ -191,7 +191,7 @@ impl Observer {
         let roster = self.roster.lock();
         let is_lost = |node| self.excused.contains(&node) || roster.halted.contains(&node);
         let mut nodes = world.nodes().iter().map(Host::id);
-        roster.open == 0 && nodes.all(|node| is_lost(node) || cluster_view.gateway(node).is_some())
+        roster.open == 0 && nodes.all(|node| is_lost(node) || cluster_view.backend(node).is_some())
     }
 
     /// Reports a membership that has differed from the ledger's for too long.

@@ -42,7 +42,7 @@ impl CorruptFile {
 }
 
 fn boot(view: &ClusterView, node: u64) -> Option<u64> {
-    view.gateway(node).map(|_| view.life(node))
+    view.backend(node).map(|_| view.life(node))
 }
 
 impl Observer {

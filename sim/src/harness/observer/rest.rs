@@ -9,7 +9,8 @@ use checkers::storage::{archive, retention};
 use config::Cluster;
 use ledger::Ledger;
 use ledger::state::archive::{ArchiveTask, ArchivedEpoch};
-use server::gateway::{Backend as _, Gateway};
+use server::backend::{Monitoring as _, Reads as _};
+use server::node_backend::NodeBackend;
 
 use super::{CorrectableEpochs, Observer, membership_converged, view};
 use crate::clients::workload::rest::Goal;
@@ -51,8 +52,8 @@ impl Observer {
             cluster.log.keep_entries
         };
 
-        self.healthy_nodes(world).iter().all(|(host, gateway)| {
-            away == Some(host.id()) || leftovers(host, gateway, cluster, &self.correctable, keep).is_empty()
+        self.healthy_nodes(world).iter().all(|(host, backend)| {
+            away == Some(host.id()) || leftovers(host, backend, cluster, &self.correctable, keep).is_empty()
         })
     }
 
@@ -72,8 +73,8 @@ impl Observer {
     fn is_idle(&self, host: &Host, now_ms: u64) -> bool {
         let cluster_view = self.cluster_view.lock();
         let pending = cluster_view
-            .gateway(host.id())
-            .map(|gateway| gateway.status().pending);
+            .backend(host.id())
+            .map(|backend| backend.status().pending);
         host.is_awake(now_ms) && !host.disk().sync_failed() && pending == Some(0)
     }
 
@@ -81,14 +82,14 @@ impl Observer {
     /// change, clear or write again.
     fn has_recovered(&self, world: &World) -> bool {
         let mut views = Vec::new();
-        for (_, gateway) in &self.healthy_nodes(world) {
-            let status = gateway.status();
-            let view = view(gateway, &status);
+        for (_, backend) in &self.healthy_nodes(world) {
+            let status = backend.status();
+            let view = view(backend, &status);
             let is_settled = view.leader.is_some()
                 && view.certified == view.newest_block
-                && membership_converged(gateway, &status)
-                && gateway.ledger().read().next_gate().is_none()
-                && gateway.ledger().read().stale_groups().next().is_none();
+                && membership_converged(backend, &status)
+                && backend.ledger().read().next_gate().is_none()
+                && backend.ledger().read().stale_groups().next().is_none();
             if !is_settled {
                 return false;
             }
@@ -98,12 +99,12 @@ impl Observer {
     }
 
     /// The healthy members that have started.
-    fn healthy_nodes<'a>(&self, world: &'a World) -> Vec<(&'a Host, Gateway)> {
+    fn healthy_nodes<'a>(&self, world: &'a World) -> Vec<(&'a Host, NodeBackend)> {
         let healthy = self.healthy_members();
         let cluster_view = self.cluster_view.lock();
         let hosts = world.nodes().iter().filter(|host| healthy.contains(&host.id()));
         hosts
-            .filter_map(|host| Some((host, cluster_view.gateway(host.id())?.clone())))
+            .filter_map(|host| Some((host, cluster_view.backend(host.id())?.clone())))
             .collect()
     }
 
@@ -118,8 +119,8 @@ impl Observer {
     fn overdue_compactions(&self, world: &World, log: &config::Log) -> Vec<String> {
         let every = log.snapshot_after_entries;
         let keep = log.keep_entries;
-        let check = |(host, gateway): &(&Host, Gateway)| {
-            let applied = gateway.ledger().read().applied().unwrap_or(0);
+        let check = |(host, backend): &(&Host, NodeBackend)| {
+            let applied = backend.ledger().read().applied().unwrap_or(0);
             retention::left_alone(host.id(), host.disk(), applied, every, keep)
         };
         self.healthy_nodes(world).iter().filter_map(check).collect()
@@ -129,17 +130,17 @@ impl Observer {
     /// since.
     pub(crate) fn look_at_rest(&mut self, world: &World, cluster: &Cluster) {
         let now = world.now_ms();
-        for (host, gateway) in self.healthy_nodes(world) {
+        for (host, backend) in self.healthy_nodes(world) {
             let violations = leftovers(
                 host,
-                &gateway,
+                &backend,
                 cluster,
                 &self.correctable,
                 cluster.log.keep_entries,
             );
             self.watch.complain(now, Checker::Upkeep, violations);
 
-            let ledger = gateway.ledger().read();
+            let ledger = backend.ledger().read();
             let digests: BTreeMap<String, Hash> = ledger
                 .files()
                 .map(|file| (file.name.clone(), file.digest.0))
@@ -172,16 +173,16 @@ impl Observer {
 /// keep `leader_keeps` entries, because it purges its last ones only when the next entry arrives.
 fn leftovers(
     host: &Host,
-    gateway: &Gateway,
+    backend: &NodeBackend,
     cluster: &Cluster,
     correctable: &CorrectableEpochs,
     leader_keeps: u64,
 ) -> Vec<String> {
     let node = host.id();
-    let status = gateway.status();
+    let status = backend.status();
     let pending = status.pending;
-    let permits = gateway.archive_shares_taken();
-    let ledger = gateway.ledger().read();
+    let permits = backend.gateway().archive_shares_taken();
+    let ledger = backend.ledger().read();
 
     let unarchived = match ledger.next_archive_task() {
         Some(ArchiveTask::Epoch(epoch)) => Some(epoch),

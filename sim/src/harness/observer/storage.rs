@@ -3,7 +3,7 @@
 use checkers::Checker;
 use checkers::storage::failstop;
 use checkers::wal::DiskView;
-use server::gateway::Gateway;
+use server::node_backend::NodeBackend;
 
 use super::Observer;
 use crate::env::world::World;
@@ -68,7 +68,9 @@ impl Observer {
         }
 
         for node in world.nodes().iter().map(|host| host.id()) {
-            if let Some(file) = view.gateway(node).and_then(Gateway::awaited_file)
+            if let Some(file) = view
+                .backend(node)
+                .and_then(|backend| backend.health().awaited_file())
                 && self.is_irreparable(world, node, &file)
             {
                 self.roster.lock().halted.insert(node);

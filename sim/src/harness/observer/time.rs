@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use checkers::Checker;
 use checkers::consensus::progress::{Leading, majority_ms};
-use server::backend::NodeStatus;
-use server::gateway::{Backend as _, Gateway};
+use server::backend::{NodeStatus, Reads as _};
+use server::node_backend::NodeBackend;
 
 use super::Observer;
 use crate::env::host::Host;
@@ -26,7 +26,7 @@ impl Observer {
         &mut self,
         world: &World,
         cluster_view: &ClusterView,
-        statuses: &[(&Gateway, NodeStatus)],
+        statuses: &[(&NodeBackend, NodeStatus)],
         latest: LedgerTime,
     ) {
         let now = world.now_ms();
@@ -55,11 +55,11 @@ impl Observer {
     fn leading(
         &self,
         cluster_view: &ClusterView,
-        statuses: &[(&Gateway, NodeStatus)],
+        statuses: &[(&NodeBackend, NodeStatus)],
         mut clocks: BTreeMap<u64, u64>,
     ) -> Option<Leading> {
         let node = cluster_view.leader()?;
-        let (gateway, status) = statuses.iter().find(|(_, status)| status.node == node)?;
+        let (backend, status) = statuses.iter().find(|(_, status)| status.node == node)?;
         let in_majority = self.watch.serving.majority().contains(&node);
         if status.leader != Some(node) || !status.alarms.is_empty() || !in_majority {
             return None;
@@ -67,7 +67,7 @@ impl Observer {
 
         let serving = self.watch.serving.majority();
         clocks.retain(|node, _| serving.contains(node));
-        let ledger = gateway.ledger().read();
+        let ledger = backend.ledger().read();
         Some(Leading {
             node,
             term: status.term,

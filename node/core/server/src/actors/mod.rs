@@ -39,6 +39,7 @@ use tokio::sync::{mpsc, watch};
 use crate::base::seal_events::SealObserver;
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::Gateway;
+use crate::health::Health;
 use crate::keys::last_signed::{LastSigned, SignedRange};
 use crate::runtime::alarm::Alarms;
 use crate::runtime::feed::{ApplyEvent, Backlog};
@@ -51,6 +52,7 @@ pub(crate) struct Setup {
     pub(crate) key: SigningKey,
     pub(crate) record: LastSigned,
     pub(crate) gateway: Gateway,
+    pub(crate) health: Health,
     pub(crate) alarms: Alarms,
     pub(crate) seal_observer: SealObserver,
     pub(crate) verified: mpsc::UnboundedReceiver<Header>,
@@ -107,9 +109,9 @@ pub(crate) fn start(setup: Setup) {
         falsify: setup.falsify,
     };
     setup.supervisor.spawn_local("signer", signer.run());
-    setup
-        .supervisor
-        .spawn("resealer", setup.gateway.clone().reseal(setup.sealing));
+    let update_notice = move || setup.health.update_held_notice();
+    let resealing = setup.gateway.clone().reseal(setup.sealing, update_notice);
+    setup.supervisor.spawn("resealer", resealing);
     let scheduler = scheduler::Scheduler::new(setup.gateway, setup.sealing, setup.epoch_ms);
     setup.supervisor.spawn_actor("scheduler", scheduler);
 }

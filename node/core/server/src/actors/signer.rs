@@ -21,7 +21,7 @@ use tokio::sync::{mpsc, watch};
 
 use crate::base::seal_events::{SealEvent, SealObserver};
 use crate::fault_injection::byzantine::{self, ByzantineConfig};
-use crate::gateway::{Backend as _, Gateway};
+use crate::gateway::Gateway;
 use crate::keys::last_signed::{LastSigned, Signed, SignedRange};
 use crate::runtime::alarm::Alarms;
 

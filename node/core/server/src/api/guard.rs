@@ -1,7 +1,7 @@
 //! Enforces private reads: identifies the reader by its token, checks the route's [`ReadScope`], and cuts the
 //! outcome of a write down to what its signer may read.
 //!
-//! These checks apply only where [`Backend::is_private`]. A development cluster has [`require_owner`] instead.
+//! These checks apply only where [`Monitoring::is_private`](crate::backend::Monitoring::is_private). A development cluster has [`require_owner`] instead.
 
 use std::time::Duration;
 

@@ -17,7 +17,7 @@ use crate::runtime::host::HostStatus;
 
 /// A node's view of members, keys and clocks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Health {
+pub struct HealthReport {
     /// Whether this node was removed from the cluster.
     pub removed: bool,
     /// Whether Raft is in the middle of a membership change, which still needs a majority of the former

@@ -9,6 +9,7 @@ use ledger::{Body, Entry, Ledger, Timestamp};
 use raft::Role;
 
 use crate::gateway::Gateway;
+use crate::health::Health;
 
 /// The interval between checks. A block must be seen twice, which gives the signatures in flight time to
 /// arrive.
@@ -37,13 +38,13 @@ impl Obstacle {
 }
 
 /// Runs for the life of the node.
-pub(crate) async fn run(gateway: Gateway) {
+pub(crate) async fn run(gateway: Gateway, health: Health) {
     let mut seen = None;
     while !gateway.is_stopping() {
         tokio::time::sleep(EVERY).await;
         let verdict = verdict(&gateway, &mut seen).await;
         let obstacle = verdict.as_ref().and_then(|verdict| verdict.as_ref().err());
-        gateway.stalls().certification = obstacle.map(Obstacle::message);
+        health.stalls().certification = obstacle.map(Obstacle::message);
         if verdict == Some(Ok(())) {
             let at = Timestamp::ZERO;
             let body = Body::EmptyBlock {};

@@ -10,7 +10,7 @@ use ledger::log::voters::Voter;
 use ledger::query::trust::{Links, Trust, endorsed};
 use ledger::{Action, Genesis, Ledger, NodeId, PublicKey};
 
-use crate::gateway::{Backend as _, Gateway};
+use crate::gateway::Gateway;
 
 /// The interval between checks for unlinked sets. A set that is in force for less time may need the admins'
 /// endorsement.

@@ -14,7 +14,7 @@ use ledger::NodeId;
 use ledger::log::voters::Members;
 use raft::{ChangeError, PeerAddr, Replica, Role, Status};
 
-use crate::gateway::{Backend as _, Gateway, has_majority, roll_call};
+use crate::gateway::{Gateway, has_majority, roll_call};
 use crate::runtime::status;
 
 /// The interval at which the leader compares Raft's membership with the desired one.

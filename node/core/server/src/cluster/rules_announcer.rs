@@ -6,7 +6,7 @@ use std::time::Duration;
 use ledger::state::rules_version::NEWEST;
 use ledger::{Action, PublicKey};
 
-use crate::gateway::{Backend as _, Gateway};
+use crate::gateway::Gateway;
 
 /// The interval between checks whether an announcement is due.
 const EVERY: Duration = Duration::from_millis(500);
@@ -28,7 +28,7 @@ pub(crate) async fn run(gateway: Gateway) {
     if gateway.wait_ready().await.is_err() {
         return;
     }
-    let node = gateway.status().node;
+    let node = gateway.replica().status().id;
     let key = gateway.node_key();
     loop {
         match next(&gateway, node, key).await {

@@ -9,6 +9,7 @@ use raft::Role;
 use tokio::time::Instant;
 
 use crate::gateway::Gateway;
+use crate::health::Health;
 
 /// The interval between checks.
 const EVERY: Duration = Duration::from_secs(2);
@@ -20,14 +21,14 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 type Waiting = (Epoch, u64);
 
 /// Runs for the life of the node. `settings` apply while the log has no sealing policy.
-pub(crate) async fn run(gateway: Gateway, settings: Sealing) {
+pub(crate) async fn run(gateway: Gateway, health: Health, settings: Sealing) {
     let mut watch = Watch::default();
     while !gateway.is_stopping() {
         tokio::time::sleep(EVERY).await;
         let leads = gateway.replica().status().role == Role::Leader;
         let waiting = waiting(&*gateway.read_ledger().await, settings, leads);
         let overdue = watch.overdue(&waiting, Instant::now());
-        let before = std::mem::replace(&mut gateway.stalls().overdue_epoch, overdue);
+        let before = std::mem::replace(&mut health.stalls().overdue_epoch, overdue);
         if let (None, Some(epoch)) = (before, overdue) {
             tracing::warn!(%epoch, "an epoch is overdue for its automatic seal");
         }

@@ -6,11 +6,11 @@ use std::time::Duration;
 use raft::Timing;
 
 /// The interval between checks that a majority responds.
-pub(super) fn majority_check(timing: &Timing) -> Duration {
+pub(crate) fn majority_check(timing: &Timing) -> Duration {
     (5 * timing.heartbeat).clamp(Duration::from_secs(1), Duration::from_secs(4))
 }
 
 /// The interval between probes of a responding member. Its last report must not expire meanwhile.
-pub(super) fn probe(timing: &Timing) -> Duration {
+pub(crate) fn probe(timing: &Timing) -> Duration {
     majority_check(timing).min(Duration::from_secs(3))
 }

@@ -18,11 +18,11 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::batcher::{call_leader, propose_result};
-use super::file_checks::IntactFiles;
+use super::needed_files::IntactFiles;
 use super::offer::{NotProposed, Offer};
 use super::peer_protocol::{self, Request};
 use super::{Deadlines, Gateway, membership_check};
-use crate::backend::{Backend as _, Receipt, RequestError, late_signature};
+use crate::backend::{Receipt, RequestError, late_signature};
 
 /// The number of entries by which the actors may lag before the node stops accepting writes.
 const MAX_BACKLOG: u64 = 4_096;

@@ -67,17 +67,17 @@ impl MajorityMonitor {
     }
 
     /// See [`super::NodeStatus::silent_for`]. Reads no clock, because the caller may run on a different one.
-    pub(super) fn silent_for(&self) -> Option<Duration> {
+    pub(crate) fn silent_for(&self) -> Option<Duration> {
         let state = self.0.lock();
         state.silent_for.max(state.broken_link.map(|(_, time)| time))
     }
 
-    pub(super) fn broken_link(&self) -> Option<LeaderLink> {
+    pub(crate) fn broken_link(&self) -> Option<LeaderLink> {
         self.0.lock().broken_link.map(|(link, _)| link)
     }
 
     /// Records the state of the link with the leader, and logs a new fault.
-    pub(super) fn set_broken_link(&self, broken: Option<(LeaderLink, Duration)>) {
+    pub(crate) fn set_broken_link(&self, broken: Option<(LeaderLink, Duration)>) {
         if let Some((link, _)) = broken
             && self.broken_link() != Some(link)
         {

@@ -41,22 +41,16 @@
 //! that it isn't turned away by a limit that the first attempt has passed ([`admission`]). If a time jump has
 //! expired a client's envelope while its outcome is still stored, that outcome replaces the refusal.
 
-mod admin_commands;
 mod admission;
-mod backend_impl;
 mod batcher;
-mod billing;
-mod billing_runs;
-mod cadence;
+pub(crate) mod cadence;
 mod callers;
 mod coalescer;
 mod delivery;
-mod dial_out;
-mod file_checks;
 mod freshness;
-mod link_monitor;
 mod majority_monitor;
 mod membership_check;
+mod needed_files;
 mod offer;
 mod peer_prober;
 pub(crate) mod peer_protocol;
@@ -64,28 +58,25 @@ mod peer_service;
 mod read_barrier;
 mod resealer;
 pub(crate) mod seal_waves;
+mod submission;
 mod timestamp;
 mod visible_index;
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
-use config::{Sealing, Timing};
+use config::Sealing;
 use ed25519_dalek::SigningKey;
-use ledger::log::generation::Lineage;
-use ledger::{ClusterId, EnvelopeRef, Ledger};
-use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard};
-use raft::{Disk, PeerTls, Replica};
+use ledger::{ClusterId, EnvelopeRef, Ledger, PublicKey};
+use parking_lot::{RwLock, RwLockReadGuard};
+use raft::Replica;
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::Instant;
 
 pub use self::peer_protocol::labels::request_id;
-use crate::audit::kept_log::KeptLog;
-pub use crate::backend::{Backend, NodeStatus, Receipt, RequestError};
+pub use crate::backend::{Receipt, RequestError};
 use crate::runtime::disk_watchdog::DiskWatchdog;
 use crate::runtime::read_view::ReadView;
-pub(crate) use admin_commands::SeenCommands;
 pub(crate) use admission::archive_budget::ARCHIVE_SHARES;
 pub(crate) use batcher::Batcher;
 pub(crate) use callers::Callers;
@@ -97,27 +88,18 @@ pub(crate) use membership_check::{has_majority, roll_call};
 pub(crate) use offer::Offer;
 pub(crate) use peer_prober::PeerProber;
 pub(crate) use peer_prober::copy_seen_version;
-pub(crate) use peer_service::PeerService;
+pub(crate) use peer_service::{PeerService, Witness};
 pub(crate) use read_barrier::start_barrier;
 
 use crate::archive::Archive;
-use crate::backend::Stalls;
 use crate::backend::waiters::{Slot, Waiters};
 use crate::base::seams::Entropy;
-use crate::billing::Billing;
-use crate::fault_injection::ParentChannel;
-use crate::keys::last_signed::SignedRange;
 use crate::limits::rate::RateLimiter;
 use crate::limits::refusal_counts::RefusalCounts;
 use crate::runtime::alarm::Alarms;
-use crate::runtime::events::Events;
 use crate::runtime::feed::Backlog;
-use crate::runtime::held::HeldSummary;
-use crate::runtime::host::HostStatus;
-use crate::runtime::notices::Notices;
 use crate::runtime::status::{self, StatusCell};
 use crate::runtime::supervisor::Supervisor;
-use crate::runtime::unendorsed::Unendorsed;
 
 /// The deadlines of the requests in one envelope. They differ only if the [`coalescer`] has merged several.
 #[derive(Clone, Copy, Debug)]
@@ -149,11 +131,7 @@ pub(crate) struct Inner {
     pub(crate) ledger: Arc<RwLock<Ledger>>,
     pub(crate) view: ReadView,
     pub(crate) status_cell: StatusCell,
-    pub(crate) events: Events,
-    pub(crate) parent: OnceLock<ParentChannel>,
     pub(crate) archive: Arc<Archive>,
-    pub(crate) billing: Billing,
-    pub(crate) kept_log: Option<Arc<KeptLog>>,
     /// The budget for loading archived epochs ([`admission::archive_budget`]).
     pub(crate) archived: Semaphore,
     pub(crate) cluster: ClusterId,
@@ -171,8 +149,6 @@ pub(crate) struct Inner {
     pub(crate) is_joint: bool,
     /// Whether reads need a token.
     pub(crate) is_private: bool,
-    /// The rules that the configured genesis names.
-    pub(crate) founding_rules: u32,
     /// Tracks when this node was last known to be up to date.
     pub(crate) freshness: Freshness,
     /// Tracks whether a majority responds to this node.
@@ -188,32 +164,12 @@ pub(crate) struct Inner {
     /// The queue of the [`read_barrier`] task.
     pub(crate) readers: mpsc::Sender<read_barrier::Reader>,
     pub(crate) entropy: Arc<dyn Entropy>,
-    /// Used only for its I/O counters.
-    pub(crate) disk: Arc<dyn Disk>,
     pub(crate) disk_watchdog: DiskWatchdog,
     pub(crate) alarms: Alarms,
-    pub(crate) notices: Notices,
-    pub(crate) timing: Timing,
-    pub(crate) time_zone: Option<String>,
-    pub(crate) host: Mutex<HostStatus>,
-    /// See [`Gateway::report_member_api`].
-    pub(crate) joined_apis: Mutex<std::collections::BTreeMap<ledger::NodeId, String>>,
-    pub(crate) unendorsed: Unendorsed,
-    pub(crate) stalls: Mutex<Stalls>,
-    /// When the last background pass of the [`file_checks`] ended.
-    pub(crate) storage_checked_at: Mutex<Option<ledger::Timestamp>>,
-    pub(crate) tls: Option<PeerTls>,
-    /// Whether TLS between hosts is only preferred, although the operator hasn't accepted plain text.
-    pub(crate) is_rolling_out_tls: bool,
-    pub(crate) lineage: Lineage,
-    /// The blocks that this node computed and signed.
-    pub(crate) signed: watch::Receiver<Option<SignedRange>>,
     /// The entries that are applied but not yet processed by the actors.
     pub(crate) backlog: Arc<Backlog>,
-    /// See [`NodeStatus::ready_at`].
+    /// See [`NodeStatus::ready_at`](crate::backend::NodeStatus::ready_at).
     pub(crate) ready_at: watch::Sender<Option<u64>>,
-    /// Admin commands that this process has received.
-    pub(crate) seen_commands: SeenCommands,
     /// The request timeout.
     pub(crate) request_timeout: Duration,
 }
@@ -226,54 +182,29 @@ impl Gateway {
         Gateway { inner }
     }
 
-    /// Lets the parent process inject faults into this node.
-    pub fn enable_fault_injection(&self, parent: ParentChannel) {
-        // A node has only one parent process, so a second call is ignored.
-        let _ = self.inner.parent.set(parent);
+    /// The ledger. Take short read guards, and never hold one across an await.
+    pub(crate) fn ledger(&self) -> &Arc<RwLock<Ledger>> {
+        &self.inner.ledger
     }
 
-    /// The members that connect in plain text; `None` unless the node is rolling out TLS.
-    fn plain_peers(&self) -> Option<Vec<ledger::NodeId>> {
-        if !self.inner.is_rolling_out_tls {
-            return None;
-        }
-        Some(Vec::from_iter(self.inner.tls.as_ref()?.plain_peers()))
+    /// The key with which this node signs its own actions.
+    pub(crate) fn node_key(&self) -> PublicKey {
+        config::identity::public(&self.inner.node_key)
     }
 
-    /// Updates the host status shown in the node's status, notices and metrics. `now` is the host's
-    /// wall-clock time.
-    pub fn report_host(&self, host: HostStatus, now: ledger::Timestamp) {
-        let node = self.inner.replica.status().id;
-        let notices = &self.inner.notices;
-        notices.set("disk space", host.disk_notice(node));
-        notices.advise("certificate", host.certificate_notice(node, now));
-
-        *self.inner.host.lock() = host;
-        self.report_shortage(host.low_on);
+    /// Whether this node may propose seals: it leads, and has no alarm.
+    pub(crate) fn leads_without_alarm(&self) -> bool {
+        let status = self.inner.replica.status();
+        status.leader == Some(status.id) && self.inner.alarms.list().is_empty()
     }
 
-    /// Records the API address of a member that has joined or moved since this node started, so that
-    /// `cluster.nodes` can query it.
-    pub fn report_member_api(&self, node: ledger::NodeId, api: String) {
-        self.inner.joined_apis.lock().insert(node, api);
-    }
-
-    /// Makes this node dial another at an address that the cluster file has got since the start.
-    pub fn report_peer_address(&self, node: ledger::NodeId, peer: String) {
-        self.replica().configure_address(node, peer);
+    /// How often each key's requests were refused.
+    pub(crate) fn refusal_counts(&self) -> &RefusalCounts {
+        &self.inner.refusal_counts
     }
 
     pub(crate) async fn read_ledger(&self) -> RwLockReadGuard<'_, Ledger> {
         status::read_async(&self.inner.ledger).await
-    }
-
-    /// Sets or clears the notice about held assets, unless the ledger is busy.
-    fn update_held_notice(&self) {
-        if let Some(ledger) = self.inner.ledger.try_read() {
-            let epoch_ms = ledger.epoch_ms().unwrap_or_default();
-            let notice = HeldSummary::of(&ledger).notice(self.inner.is_private, epoch_ms);
-            self.inner.notices.advise("held", notice);
-        }
     }
 
     /// Fails if this node was removed, its disk hangs, or it waits for a file. It applies no more entries, so
@@ -291,16 +222,6 @@ impl Gateway {
             return Err(RequestError::FileLost { file, what });
         }
         Ok(())
-    }
-
-    /// The archive file without which this node can't apply the next entry.
-    pub fn awaited_file(&self) -> Option<String> {
-        self.inner.replica.awaited_file()
-    }
-
-    /// The stalls that the status and the metrics report.
-    pub(crate) fn stalls(&self) -> MutexGuard<'_, Stalls> {
-        self.inner.stalls.lock()
     }
 
     pub(crate) fn prober(&self) -> &PeerProber {
@@ -348,42 +269,5 @@ impl Gateway {
     /// Whether the node is shutting down.
     pub(crate) fn is_stopping(&self) -> bool {
         *self.inner.supervisor.stopping().borrow() || self.inner.replica.status().role == raft::Role::Stopped
-    }
-}
-
-/// The conditions behind a node's notices and errors, so that the simulator needn't parse their text.
-impl Gateway {
-    /// Whether the node doesn't vote yet, because it was started from a copy or has lost data.
-    pub fn is_quarantined(&self) -> bool {
-        self.inner.replica.is_quarantined()
-    }
-
-    /// Whether a peer has refused the node because the cluster is in a later generation.
-    pub fn is_superseded(&self) -> bool {
-        let rejections = self.inner.replica.rejections();
-        rejections
-            .borrow()
-            .values()
-            .any(|why| *why == raft::Rejection::Superseded)
-    }
-
-    /// Whether the node has found that the cluster has a leader, and that its own link with it is broken.
-    pub fn has_broken_link(&self) -> bool {
-        self.inner.majority.broken_link().is_some()
-    }
-
-    /// Why the log can't be compacted, if so.
-    pub fn checkpoint_problem(&self) -> Option<String> {
-        self.inner
-            .peers
-            .checkpoints
-            .current()
-            .problem
-            .map(|problem| problem.text)
-    }
-
-    /// Describes the last refused snapshot or file of each sender.
-    pub fn refused_snapshots(&self) -> BTreeMap<ledger::NodeId, String> {
-        self.inner.peers.checkpoints.refusals()
     }
 }

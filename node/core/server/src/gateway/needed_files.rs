@@ -19,7 +19,7 @@ use crate::gateway::{Gateway, RequestError};
 
 /// What has been found for one request or wave.
 #[derive(Default)]
-pub(in crate::gateway) struct IntactFiles {
+pub(super) struct IntactFiles {
     /// The files that are intact on this node.
     own: BTreeSet<Attachment>,
     /// This node's files of the epochs that the voters have checked. Their other epochs aren't asked about.
@@ -31,7 +31,7 @@ impl Gateway {
     ///
     /// # Errors
     /// `FileLost` if no node can supply a file, and `Damaged` if it hasn't arrived by the deadline.
-    pub(in crate::gateway) async fn check_needed_files(
+    pub(super) async fn check_needed_files(
         &self,
         action: &Action,
         intact: &mut IntactFiles,
@@ -57,7 +57,7 @@ impl Gateway {
     }
 
     /// Answers [`Request::CheckFiles`].
-    pub(in crate::gateway) async fn check_files_for_peer(&self, epochs: Vec<u64>) -> Response {
+    pub(super) async fn check_files_for_peer(&self, epochs: Vec<u64>) -> Response {
         if let Some(file) = self.replica().awaited_file() {
             return Response::LostFile(Some(file));
         }

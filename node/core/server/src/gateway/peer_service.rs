@@ -8,20 +8,19 @@ use std::sync::{Arc, OnceLock, Weak};
 use bytes::Bytes;
 use ledger::base::canonical::Canonical;
 use ledger::log::block::Attestation;
-use ledger::{Envelope, Epoch, Ledger, Refusal};
+use ledger::{Envelope, Epoch, Ledger, Refusal, Signature};
 use raft::{Attachment, BoxFuture, ReadError, Replica, Service};
 use tokio::sync::{Mutex, mpsc, oneshot};
 
 use super::admission::archive_budget;
 use super::admission::resource_guard::Shortages;
-use super::billing_runs::Runs;
 use super::callers::Callers;
 use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
 use super::{Gateway, Inner, membership_check};
 use crate::archive::attachment;
-use crate::backend::{Backend, RequestError};
+use crate::backend::RequestError;
 use crate::bill::{Caveats, Findings, Query};
 use crate::billing::Claim;
 use crate::community;
@@ -40,13 +39,23 @@ pub(crate) struct PeerService {
     /// stop the cluster or open a needless request. If the caller gives up meanwhile, this keeps the
     /// batcher's outstanding answer.
     changing: Mutex<Option<Answer>>,
-    /// Confirms bills, once the node has started.
+    /// Set once the node has started, as is `witness`.
     pub(super) gateway: OnceLock<Weak<Inner>>,
-    /// Gives the node's `cluster.status` as JSON. The API defines that, and is a layer above.
-    pub(crate) status_json: OnceLock<fn(&dyn Backend) -> Bytes>,
-    pub(super) runs: Runs,
+    pub(crate) witness: OnceLock<Weak<dyn Witness>>,
     pub(super) shortages: Shortages,
-    pub(super) checkpoints: Arc<Checkpoints>,
+    checkpoints: Arc<Checkpoints>,
+}
+
+/// Answers what peers ask about this node's status and bills, which are a layer above the gateway.
+pub(crate) trait Witness: Send + Sync {
+    /// The node's `cluster.status` as JSON.
+    fn status_json(self: Arc<Self>) -> Bytes;
+
+    /// This node's signature of a peer's bill, if its own ledger gives the same.
+    fn confirm_bill(&self, claim: Claim) -> BoxFuture<'_, Option<Signature>>;
+
+    /// This node's signature of the run that its own ledger gives for a peer's query.
+    fn confirm_run(&self, query: community::Query) -> BoxFuture<'_, Option<Signature>>;
 }
 
 /// The batcher's answer to an offer.
@@ -81,8 +90,7 @@ impl PeerService {
             callers: Callers::default(),
             changing: Mutex::new(None),
             gateway: OnceLock::new(),
-            status_json: OnceLock::new(),
-            runs: Runs::default(),
+            witness: OnceLock::new(),
             shortages: Shortages::default(),
             checkpoints,
         }
@@ -238,17 +246,15 @@ impl PeerService {
         Some(Gateway { inner })
     }
 
-    fn status(&self) -> Option<Bytes> {
-        let gateway = self.gateway()?;
-        let status_json = self.status_json.get()?;
-        Some(status_json(&gateway))
+    fn witness(&self) -> Option<Arc<dyn Witness>> {
+        self.witness.get()?.upgrade()
     }
 
     async fn confirm_bill(&self, query: Query, caveats: Caveats, findings: Findings) -> Response {
-        let Some(gateway) = self.gateway() else {
+        let Some(witness) = self.witness() else {
             return Response::Busy;
         };
-        let signature = gateway
+        let signature = witness
             .confirm_bill(Claim {
                 query,
                 caveats,
@@ -259,10 +265,10 @@ impl PeerService {
     }
 
     async fn confirm_run(&self, query: community::Query) -> Response {
-        let Some(gateway) = self.gateway() else {
+        let Some(witness) = self.witness() else {
             return Response::Busy;
         };
-        let signature = gateway.confirm_run(query).await;
+        let signature = witness.confirm_run(query).await;
         signature.map_or(Response::Busy, Response::BillConfirmed)
     }
 
@@ -325,7 +331,10 @@ impl PeerService {
                 Response::Report(self.prober.report(from))
             }
             Request::SeenVersion => Response::SeenVersion(self.prober.seen_version()),
-            Request::Status => self.status().map_or(Response::Busy, Response::Status),
+            Request::Status => match self.witness() {
+                Some(witness) => Response::Status(witness.status_json()),
+                None => Response::Busy,
+            },
 
             Request::CheckFiles(epochs) => match self.gateway() {
                 Some(gateway) => Box::pin(gateway.check_files_for_peer(epochs)).await,

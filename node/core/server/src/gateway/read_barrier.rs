@@ -7,16 +7,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::NodeId;
-use raft::{ReadError, Replica};
+use raft::{BoxFuture, ReadError, Replica};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
 use super::batcher::call_while_leader;
-use super::link_monitor::AwaitedEntry;
 use super::majority_monitor::MajorityMonitor;
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
-use super::{Gateway, RequestError, cadence};
+use super::{Gateway, RequestError};
 use crate::runtime::supervisor::Supervisor;
 
 /// The delay before retrying a failed round, unless the state changes first.
@@ -153,7 +152,7 @@ pub(crate) fn start_barrier(
 
 /// How far a barrier waits.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum CatchUp {
+enum CatchUp {
     /// Wait for all committed entries.
     Committed,
     /// Wait for the entries that a client may have seen ([`super::visible_index`]).
@@ -161,8 +160,18 @@ pub(super) enum CatchUp {
 }
 
 impl Gateway {
+    /// See [`Reads::barrier`](crate::backend::Reads::barrier).
+    pub(crate) fn barrier(&self) -> BoxFuture<'_, Result<(), RequestError>> {
+        Box::pin(self.catch_up(CatchUp::Committed))
+    }
+
+    /// See [`Reads::query_barrier`](crate::backend::Reads::query_barrier).
+    pub(crate) fn query_barrier(&self) -> BoxFuture<'_, Result<(), RequestError>> {
+        Box::pin(self.catch_up(CatchUp::Visible))
+    }
+
     /// Waits until this node's ledger reflects every write that was acknowledged before the call.
-    pub(super) async fn catch_up(&self, goal: CatchUp) -> Result<(), RequestError> {
+    async fn catch_up(&self, goal: CatchUp) -> Result<(), RequestError> {
         self.check_member()?;
         let index = self.read_point().await?;
 
@@ -180,29 +189,8 @@ impl Gateway {
         Ok(())
     }
 
-    /// Repeatedly checks whether a majority responds. The first response gives the commit index at startup,
-    /// which determines when the node is ready. Later ones show whether its entries arrive.
-    pub(crate) async fn listen(&self) {
-        let mut awaited = AwaitedEntry::default();
-        loop {
-            let read_point = self.read_point().await;
-            self.check_entries(&mut awaited, read_point.as_ref().ok().copied());
-
-            let pause = match read_point {
-                Ok(index) => {
-                    self.note_first_read_point(index);
-                    cadence::majority_check(self.replica().timing())
-                }
-                Err(RequestError::Stopping) => return,
-                // The failed request has already waited for its timeout, so retry soon.
-                Err(_) => Duration::from_millis(50),
-            };
-            tokio::time::sleep(pause).await;
-        }
-    }
-
     /// Records the index at which this node is ready, unless that is known already.
-    fn note_first_read_point(&self, index: u64) {
+    pub(crate) fn note_first_read_point(&self, index: u64) {
         self.inner.ready_at.send_if_modified(|ready_at| {
             let is_first = ready_at.is_none();
             if is_first {
@@ -233,7 +221,7 @@ impl Gateway {
     }
 
     /// Joins the next round, and returns its index.
-    pub(super) async fn read_point(&self) -> Result<u64, RequestError> {
+    pub(crate) async fn read_point(&self) -> Result<u64, RequestError> {
         let (reader, point) = oneshot::channel();
         self.inner
             .readers

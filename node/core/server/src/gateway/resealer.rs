@@ -12,7 +12,7 @@ use ledger::{Epoch, Ledger, Revision};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::seal_waves::{EpochOutcome, MAX_WAVE_EPOCHS, wave_len};
-use super::{Backend as _, Gateway, RequestError};
+use super::{Gateway, RequestError};
 use crate::runtime::status;
 
 /// The pause when there is nothing to do.
@@ -56,14 +56,15 @@ impl Urgency {
 
 impl Gateway {
     /// Runs for the life of the node. `settings` apply while the log has no sealing policy.
-    pub(crate) async fn reseal(self, settings: Sealing) {
+    /// `before_round` is called on every node, also if there is nothing to seal.
+    pub(crate) async fn reseal(self, settings: Sealing, before_round: impl Fn()) {
         let mut stuck = Stuck::new();
         let mut retry_at = Instant::now() + RETRY;
         let mut stopping = self.inner.supervisor.stopping();
         let mut lost_files = 0;
 
         while !*stopping.borrow() {
-            self.update_held_notice();
+            before_round();
             let lost_before = lost_files;
             lost_files = self.inner.archive.attachments().unrepaired();
             if Instant::now() >= retry_at || lost_files < lost_before {
@@ -86,8 +87,7 @@ impl Gateway {
 
     /// The first epoch that isn't due; `None` if this node shouldn't seal now.
     fn due_before(&self, settings: Sealing) -> Option<u64> {
-        let node = self.status();
-        if node.leader != Some(node.node) || !node.alarms.is_empty() || self.is_stopping() {
+        if !self.leads_without_alarm() || self.is_stopping() {
             return None;
         }
 

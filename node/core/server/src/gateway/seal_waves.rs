@@ -22,9 +22,9 @@ use ledger::state::archive::EvictionPolicy;
 use ledger::{Action, Epoch, EpochRange, Ledger, Outcome, Refusal};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::file_checks::IntactFiles;
+use super::needed_files::IntactFiles;
 use super::offer::NotProposed;
-use super::{Backend as _, Deadlines, Gateway, Receipt, RequestError};
+use super::{Deadlines, Gateway, Receipt, RequestError};
 use crate::archive::ARCHIVED_STATEMENT_BYTES;
 
 /// The maximum number of epochs in a wave, which may be a single range.
@@ -162,7 +162,7 @@ impl Gateway {
             let envelope = sign_envelope(
                 key,
                 self.inner.cluster,
-                self.nonce(),
+                self.inner.entropy.nonce(),
                 now.plus(LIFETIME_MS),
                 action,
             );

@@ -9,9 +9,9 @@ use futures::future::join_all;
 use gridseal_client::address::is_dial_out;
 use ledger::NodeId;
 
-use super::Gateway;
-use super::peer_protocol::{self, Request, Response};
+use super::Health;
 use crate::backend::Registry;
+use crate::gateway::peer_protocol::{self, Request, Response};
 
 /// How long a member may take to send its status.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -28,7 +28,7 @@ fn declared(status: &raft::Status, registry: &Registry) -> BTreeSet<NodeId> {
 }
 
 /// The members with which this node can have no link, because both only dial out.
-pub(super) fn unlinkable(status: &raft::Status, registry: &Registry) -> BTreeSet<NodeId> {
+pub(crate) fn unlinkable(status: &raft::Status, registry: &Registry) -> BTreeSet<NodeId> {
     let mut members = declared(status, registry);
     if !members.remove(&status.id) {
         return BTreeSet::new();
@@ -36,14 +36,9 @@ pub(super) fn unlinkable(status: &raft::Status, registry: &Registry) -> BTreeSet
     members
 }
 
-impl Gateway {
-    /// Whether this node and another member both only dial out.
-    pub(crate) fn has_unlinkable_member(&self, status: &raft::Status) -> bool {
-        !unlinkable(status, &self.prober().registry()).is_empty()
-    }
-
-    /// See [`Backend::dial_outs`](crate::backend::Backend::dial_outs).
-    pub(super) async fn ask_dial_outs(&self) -> BTreeMap<NodeId, Option<Bytes>> {
+impl Health {
+    /// See [`Monitoring::dial_outs`](crate::backend::Monitoring::dial_outs).
+    pub(crate) async fn ask_dial_outs(&self) -> BTreeMap<NodeId, Option<Bytes>> {
         let status = self.replica().status();
         let mut members = declared(&status, &self.prober().registry());
         let others = status.addrs.keys().copied().filter(|node| *node != status.id);

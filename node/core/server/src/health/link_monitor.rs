@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::{Gateway, cadence};
+use super::Health;
+use crate::backend::RequestError;
+use crate::gateway::cadence;
 
 /// The interval between checks, which cause no traffic while all links work.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -18,7 +20,7 @@ const ENTRY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The entry that a follower has been waiting for, and since when.
 #[derive(Default)]
-pub(super) struct AwaitedEntry(Option<Lacked>);
+struct AwaitedEntry(Option<Lacked>);
 
 #[derive(Clone, Copy)]
 struct Lacked {
@@ -39,8 +41,8 @@ impl AwaitedEntry {
     }
 }
 
-impl Gateway {
-    /// Keeps [`Health::broken_link`](crate::backend::Health::broken_link) up to date. Runs until it is
+impl Health {
+    /// Keeps [`HealthReport::broken_link`](crate::backend::HealthReport::broken_link) up to date. Runs until it is
     /// dropped.
     pub(crate) async fn watch_leader_link(self) {
         loop {
@@ -52,14 +54,14 @@ impl Gateway {
                     () = async { while !self.has_leader_link() { sleep(INTERVAL).await } } => {}
                     () = self.diagnose_leader_link() => {}
                 }
-                self.inner.majority.set_broken_link(None);
+                self.sources.majority.set_broken_link(None);
             }
         }
     }
 
     fn has_leader_link(&self) -> bool {
         // A hung disk makes the node lose track of the leader, which is not the network's fault.
-        if self.inner.disk_watchdog.is_hung() {
+        if self.sources.disk_watchdog.is_hung() {
             return true;
         }
         let leader = self.replica().live_leader();
@@ -84,7 +86,7 @@ impl Gateway {
             // can't be dialled.
             let is_certain = broken.is_some_and(|link| !link.outbound && link.term == term);
             if is_certain || broken == previous {
-                self.inner
+                self.sources
                     .majority
                     .set_broken_link(broken.map(|link| (link, since.elapsed())));
             }
@@ -94,15 +96,36 @@ impl Gateway {
         }
     }
 
+    /// Repeatedly checks whether a majority responds. The first response gives the commit index at startup,
+    /// which determines when the node is ready. Later ones show whether its entries arrive.
+    pub(crate) async fn listen(&self) {
+        let mut awaited = AwaitedEntry::default();
+        loop {
+            let read_point = self.sources.gateway.read_point().await;
+            self.check_entries(&mut awaited, read_point.as_ref().ok().copied());
+
+            let pause = match read_point {
+                Ok(index) => {
+                    self.sources.gateway.note_first_read_point(index);
+                    cadence::majority_check(self.replica().timing())
+                }
+                Err(RequestError::Stopping) => return,
+                // The failed request has already waited for its timeout, so retry soon.
+                Err(_) => Duration::from_millis(50),
+            };
+            tokio::time::sleep(pause).await;
+        }
+    }
+
     /// Keeps [`Stalls::entries`](crate::backend::Stalls::entries) up to date. `read_point` is what the leader
     /// has just reported as committed.
-    pub(super) fn check_entries(&self, awaited: &mut AwaitedEntry, read_point: Option<u64>) {
+    fn check_entries(&self, awaited: &mut AwaitedEntry, read_point: Option<u64>) {
         let status = self.replica().status();
         let leader = self.replica().live_leader().filter(|leader| *leader != status.id);
 
         // The log may be longer, but with entries that the leader has yet to replace.
         let newest_held = status.committed.max(status.applied);
-        let is_behind = leader.is_some() && read_point > newest_held && !self.inner.disk_watchdog.is_hung();
+        let is_behind = leader.is_some() && read_point > newest_held && !self.sources.disk_watchdog.is_hung();
         let lacked = is_behind.then(|| newest_held.map_or(0, |index| index + 1));
         let stall = leader.zip(awaited.observe(lacked, Instant::now()));
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 use raft::{Attachment, DamagedSnapshot, WaitError};
 use tokio::time::sleep;
 
+use super::Health;
 use crate::archive::attachment;
-use crate::gateway::{Backend as _, Gateway};
 
 /// The wait before the first pass, which leaves the disk to the node's start.
 const FIRST_PAUSE: Duration = Duration::from_secs(3);
@@ -22,10 +22,10 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);
 
 const NOTICE: &str = "damaged snapshot";
 
-impl Gateway {
+impl Health {
     /// Runs until the node stops.
     pub(crate) async fn check_storage_regularly(self) {
-        let mut stopping = self.inner.supervisor.stopping();
+        let mut stopping = self.sources.supervisor.stopping();
         let passes = async {
             sleep(FIRST_PAUSE).await;
             loop {
@@ -48,7 +48,7 @@ impl Gateway {
         let replica = self.replica();
         let mut lost = BTreeSet::new();
         loop {
-            self.inner.archive.attachments().wait_for_loss(&mut lost).await;
+            self.sources.archive.attachments().wait_for_loss(&mut lost).await;
 
             // A node that already waits for a file gets a snapshot from its peers, if at all.
             while replica.awaited_file().is_none()
@@ -61,7 +61,7 @@ impl Gateway {
     pub(crate) async fn check_storage(&self) -> Duration {
         let files = self.stored_files().await;
         let check = self.replica().check_storage(files).await;
-        *self.inner.storage_checked_at.lock() = Some(self.clock());
+        *self.noted.storage_checked_at.lock() = Some(self.prober().estimated_time());
 
         if let Some(damaged) = check.damaged_snapshot {
             self.replace_snapshot(damaged).await;
@@ -71,8 +71,15 @@ impl Gateway {
 
     /// The files that the next snapshot will refer to.
     async fn stored_files(&self) -> BTreeSet<Attachment> {
-        let mut files: BTreeSet<Attachment> = self.read_ledger().await.files().map(attachment).collect();
-        if let Some(log) = &self.inner.kept_log {
+        let mut files: BTreeSet<Attachment> = self
+            .sources
+            .gateway
+            .read_ledger()
+            .await
+            .files()
+            .map(attachment)
+            .collect();
+        if let Some(log) = &self.sources.kept_log {
             files.extend(log.contents.lock().chunks.iter().cloned());
         }
         files
@@ -86,7 +93,7 @@ impl Gateway {
             "node {node}: its snapshot is damaged ({error}), so it couldn't start again. It is taking a new one, which needs a running \
              majority; don't stop it meanwhile"
         );
-        self.inner.notices.set(NOTICE, Some(notice));
+        self.sources.notices.set(NOTICE, Some(notice));
 
         loop {
             // A state is certified and stored only once, so wait for a later one. Even an idle leader ticks.
@@ -102,7 +109,7 @@ impl Gateway {
         }
 
         tracing::warn!("replaced the damaged snapshot");
-        self.inner.notices.set(NOTICE, None);
+        self.sources.notices.set(NOTICE, None);
     }
 }
 

@@ -23,6 +23,7 @@ use tokio::time::Instant;
 use self::lag::{Applying, QuickerVoter};
 use self::policy::{Limits, Observation, Outcome, Reason, State};
 use crate::gateway::{Callers, Gateway, PeerProber, has_majority};
+use crate::health::unlinkable;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::disk_watchdog::DiskWatchdog;
 use crate::runtime::notices::Notices;
@@ -204,7 +205,7 @@ impl Leadership {
             is_majority_undiallable: is_majority(status, &failing.undiallable),
             first_uncommitted: first_uncommitted(status),
             unlinked,
-            has_unlinkable_member: self.sources.gateway.has_unlinkable_member(status),
+            has_unlinkable_member: !unlinkable(status, &self.sources.prober.registry()).is_empty(),
             has_signers: self.signing.has_signers,
             first_uncertified: self.signing.first_uncertified,
             outcome,

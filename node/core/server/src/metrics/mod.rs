@@ -20,7 +20,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use self::site::SiteMetrics;
-use crate::backend::{Backend, Health};
+use crate::backend::{Backend, HealthReport};
 use crate::runtime::held::HeldSummary;
 use crate::runtime::status::{CachedCount, LedgerStatus};
 
@@ -321,7 +321,7 @@ impl Metrics {
 
     /// The current metrics in the OpenMetrics text format.
     pub(crate) fn text(&self, backend: &dyn Backend, ready: bool) -> String {
-        let health = backend.health();
+        let health = backend.health_report();
         self.update_gauges(backend, &health, ready);
         let site = self.site.lock();
         site.update(&health);
@@ -331,7 +331,7 @@ impl Metrics {
         text
     }
 
-    fn update_gauges(&self, backend: &dyn Backend, health: &Health, ready: bool) {
+    fn update_gauges(&self, backend: &dyn Backend, health: &HealthReport, ready: bool) {
         let status = backend.status();
         let len = |list: &[u64]| list.len() as u64;
         let gauges = &self.gauges;

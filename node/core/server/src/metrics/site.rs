@@ -8,7 +8,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
-use crate::backend::Health;
+use crate::backend::HealthReport;
 
 type Real = Gauge<f64, AtomicU64>;
 type ByPeer<M> = Family<[(&'static str, u64); 1], M>;
@@ -135,7 +135,7 @@ impl SiteMetrics {
         site
     }
 
-    pub(super) fn update(&self, health: &Health) {
+    pub(super) fn update(&self, health: &HealthReport) {
         self.reachable.clear();
         self.round_trip.clear();
         let missed = health.unreachable.keys();

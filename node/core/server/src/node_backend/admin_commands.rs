@@ -9,7 +9,7 @@ use parking_lot::{Mutex, RwLock};
 use protocol::response::node::certificate::AwaitedCertificate;
 use raft::{ChangeError, Replica, Role, WaitError};
 
-use super::membership_check::roll_call;
+use crate::gateway::roll_call;
 use crate::runtime::admin_command::{AdminError, AdminOutcome, AdminTask};
 use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::status;

@@ -36,7 +36,7 @@ use crate::base::seal_events::SealObserver;
 use crate::base::seams::{LocalUsers, Seams};
 pub use crate::cluster::founding::commands_of_stop;
 use crate::fault_injection::byzantine::ByzantineConfig;
-use crate::gateway::Gateway;
+use crate::node_backend::NodeBackend;
 use crate::runtime::supervisor::Supervisor;
 
 /// The grace period for open requests at shutdown.
@@ -90,7 +90,7 @@ pub struct NodeOptions {
 
 /// A running node.
 pub struct Node {
-    gateway: Gateway,
+    backend: NodeBackend,
     #[cfg(test)]
     api_addr: String,
     supervisor: Supervisor,
@@ -156,9 +156,14 @@ async fn fault_of(replica: &raft::Replica) -> Option<raft::FatalError> {
 }
 
 impl Node {
-    /// The gateway behind the HTTP API, for in-process callers.
-    pub fn gateway(&self) -> &Gateway {
-        &self.gateway
+    /// What is behind the HTTP API, for in-process callers.
+    pub fn backend(&self) -> &NodeBackend {
+        &self.backend
+    }
+
+    #[cfg(test)]
+    fn gateway(&self) -> &crate::gateway::Gateway {
+        self.backend.gateway()
     }
 
     /// The address of the HTTP API, including the assigned port.
@@ -172,7 +177,7 @@ impl Node {
     pub async fn stopped(&self) -> String {
         let mut foreign_reason = self.foreign.clone();
         let fault = async {
-            match fault_of(self.gateway.replica()).await {
+            match fault_of(self.backend.gateway().replica()).await {
                 Some(fault) => fault.to_string(),
                 None => "the replica has stopped".to_owned(),
             }
@@ -200,6 +205,6 @@ impl Node {
         self.supervisor.stop();
         // Limit the wait for open requests: without a leader they would only run into their timeouts.
         let _ = tokio::time::timeout(SHUTDOWN_GRACE, self.http).await;
-        self.gateway.replica().shutdown().await
+        self.backend.gateway().replica().shutdown().await
     }
 }

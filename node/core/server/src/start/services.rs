@@ -1,4 +1,4 @@
-//! The last phase of a start: the gateway and its tasks, the signer and the HTTP server.
+//! The last phase of a start: the gateway, the node's health and their tasks, the signer and the HTTP server.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -15,10 +15,12 @@ use super::{Node, NodeConfig, StartError};
 use crate::base::seams::LocalUsers;
 use crate::billing::Billing;
 use crate::cluster::{compact_archive, empty_block, endorser, membership, rules_announcer, seal_monitor};
-use crate::gateway::{self, Batcher, Gateway, Inner, Offer, PeerProber};
+use crate::gateway::{self, Batcher, Gateway, Inner, MajorityMonitor, Offer, PeerProber};
+use crate::health::{self, Health};
 use crate::keys::last_signed::{LastSigned, SignedRange};
 use crate::leadership::{Leadership, Sources};
 use crate::limits::refusal_counts::RefusalCounts;
+use crate::node_backend::{Biller, NodeBackend, Parts, SeenCommands};
 use crate::runtime::alarm::Alarms;
 use crate::runtime::caller::Owner;
 use crate::runtime::http_server::{self, HttpListener};
@@ -44,11 +46,14 @@ pub(super) async fn start(
     check_founders(setup, &replication.replica)?;
 
     let (signed_sender, signed) = watch::channel(None);
-    let gateway = new_gateway(setup, state, &replication, signed);
+    let majority = MajorityMonitor::new(replication.replica.timing());
+    let gateway = new_gateway(setup, state, &replication, majority.clone());
+    let health = new_health(setup, state, &gateway, majority);
+    let backend = new_backend(setup, state, &replication, &gateway, &health, signed);
     // This can't fail, because each peer service is started only once.
-    let _ = replication.peers.status_json.set(api::status_json);
+    let _ = replication.peers.witness.set(backend.witness());
     let prober = Arc::clone(&replication.peers.prober);
-    spawn_gateway_tasks(setup, state, &gateway, Arc::clone(&prober), replication.offered);
+    spawn_tasks(setup, state, &backend, Arc::clone(&prober), replication.offered);
 
     let leadership = Leadership::new(Sources {
         replica: replication.replica.clone(),
@@ -68,7 +73,8 @@ pub(super) async fn start(
         node: config.id,
         key: config.node_key.clone(),
         record,
-        gateway: gateway.clone(),
+        gateway,
+        health,
         alarms: state.alarms.clone(),
         seal_observer: setup.seal_observer.clone(),
         verified: replication.verified,
@@ -79,7 +85,7 @@ pub(super) async fn start(
     });
 
     let api_addr = listener.addr();
-    let app = api::router(Arc::new(gateway.clone()), &config.cluster);
+    let app = api::router(Arc::new(backend.clone()), &config.cluster);
     let http = supervisor.spawn(
         "HTTP server",
         http_server::serve(listener, app, supervisor.stopping()),
@@ -89,7 +95,7 @@ pub(super) async fn start(
     let peers = replication.replica.listen_addr();
     tracing::info!(node = config.id, %cluster, api = api_addr, peers, "started");
     Ok(Node {
-        gateway,
+        backend,
         #[cfg(test)]
         api_addr,
         supervisor,
@@ -144,7 +150,7 @@ fn new_gateway(
     setup: &Setup,
     state: &SharedState,
     replication: &Replication,
-    signed: watch::Receiver<Option<SignedRange>>,
+    majority: MajorityMonitor,
 ) -> Gateway {
     let NodeConfig {
         cluster,
@@ -154,18 +160,13 @@ fn new_gateway(
     } = &setup.config;
     let Replication { replica, peers, .. } = replication;
     let request_timeout = Duration::from_millis(cluster.timing.request_ms);
-    let majority = gateway::MajorityMonitor::new(replica.timing());
 
     Gateway::new(Inner {
         replica: replica.clone(),
         ledger: Arc::clone(&state.ledger),
         view: peers.view.clone(),
         status_cell: state.status_cell.clone(),
-        events: state.events.clone(),
-        parent: OnceLock::new(),
         archive: Arc::clone(&state.archive),
-        billing: Billing::new(peers.view.clone(), Arc::clone(&state.archive)),
-        kept_log: state.kept_log.clone(),
         archived: tokio::sync::Semaphore::new(gateway::ARCHIVE_SHARES as usize),
         cluster: genesis.cluster(),
         peers: Arc::clone(peers),
@@ -175,7 +176,6 @@ fn new_gateway(
         signs_for_all: genesis.development,
         is_joint: genesis.is_joint(),
         is_private: cluster.has_private_reads(genesis),
-        founding_rules: genesis.founding_rules(),
         freshness: gateway::Freshness::default(),
         waiters: Arc::clone(&state.waiters),
         rates: Arc::clone(&state.rates),
@@ -191,33 +191,95 @@ fn new_gateway(
         majority,
         supervisor: state.supervisor.clone(),
         entropy: Arc::clone(&setup.seams.entropy),
-        disk: Arc::clone(&setup.seams.disk),
         disk_watchdog: state.disk_watchdog.clone(),
         alarms: state.alarms.clone(),
-        notices: state.notices.clone(),
-        lineage: setup.home.lineage.clone(),
-        timing: cluster.timing,
-        time_zone: setup.home.time_zone.clone(),
-        host: Default::default(),
-        joined_apis: Default::default(),
-        unendorsed: Default::default(),
-        stalls: Default::default(),
-        storage_checked_at: Default::default(),
-        tls: setup.tls.clone(),
-        is_rolling_out_tls: setup.encryption.is_rolling_out(cluster, &setup.config.genesis),
-        signed,
         backlog: Arc::clone(&state.backlog),
         ready_at: state.ready_at.clone(),
-        seen_commands: gateway::SeenCommands::default(),
         refusal_counts: RefusalCounts::default(),
         request_timeout,
     })
 }
 
-fn spawn_gateway_tasks(
+fn new_health(setup: &Setup, state: &SharedState, gateway: &Gateway, majority: MajorityMonitor) -> Health {
+    let NodeConfig { cluster, genesis, .. } = &setup.config;
+    Health::new(health::Sources {
+        gateway: gateway.clone(),
+        supervisor: state.supervisor.clone(),
+        status_cell: state.status_cell.clone(),
+        notices: state.notices.clone(),
+        majority,
+        waiters: Arc::clone(&state.waiters),
+        backlog: Arc::clone(&state.backlog),
+        ready_at: state.ready_at.subscribe(),
+        archive: Arc::clone(&state.archive),
+        kept_log: state.kept_log.clone(),
+        checkpoints: Arc::clone(&state.checkpoints),
+        disk: Arc::clone(&setup.seams.disk),
+        disk_watchdog: state.disk_watchdog.clone(),
+        cluster: genesis.cluster(),
+        is_private: cluster.has_private_reads(genesis),
+        timing: cluster.timing,
+        time_zone: setup.home.time_zone.clone(),
+        tls: setup.tls.clone(),
+        is_rolling_out_tls: setup.encryption.is_rolling_out(cluster, genesis),
+    })
+}
+
+fn new_backend(
     setup: &Setup,
     state: &SharedState,
+    replication: &Replication,
     gateway: &Gateway,
+    health: &Health,
+    signed: watch::Receiver<Option<SignedRange>>,
+) -> NodeBackend {
+    let NodeConfig {
+        cluster,
+        genesis,
+        node_key,
+        ..
+    } = &setup.config;
+    let Replication { replica, peers, .. } = replication;
+
+    let biller = Biller {
+        bills: Billing::new(peers.view.clone(), Arc::clone(&state.archive)),
+        runs: Default::default(),
+        view: peers.view.clone(),
+        archive: Arc::clone(&state.archive),
+        replica: replica.clone(),
+        prober: Arc::clone(&peers.prober),
+        supervisor: state.supervisor.clone(),
+        alarms: state.alarms.clone(),
+        cluster: genesis.cluster(),
+        node_key: node_key.clone(),
+    };
+
+    NodeBackend::new(Parts {
+        gateway: gateway.clone(),
+        health: health.clone(),
+        biller: Arc::new(biller),
+        view: peers.view.clone(),
+        status_cell: state.status_cell.clone(),
+        events: state.events.clone(),
+        archive: Arc::clone(&state.archive),
+        kept_log: state.kept_log.clone(),
+        checkpoints: Arc::clone(&state.checkpoints),
+        node_key: node_key.clone(),
+        signed,
+        entropy: Arc::clone(&setup.seams.entropy),
+        seen_commands: SeenCommands::default(),
+        parent: OnceLock::new(),
+        lineage: setup.home.lineage.clone(),
+        is_private: cluster.has_private_reads(genesis),
+        founding_rules: genesis.founding_rules(),
+    })
+}
+
+/// The order of the tasks is part of what a simulation's seed reproduces.
+fn spawn_tasks(
+    setup: &Setup,
+    state: &SharedState,
+    backend: &NodeBackend,
     prober: Arc<PeerProber>,
     offered: mpsc::Receiver<Offer>,
 ) {
@@ -228,6 +290,8 @@ fn spawn_gateway_tasks(
         ..
     } = state;
     let genesis = &setup.config.genesis;
+    let gateway = backend.gateway();
+    let health = backend.health();
     let replica = gateway.replica();
 
     let probing = Arc::clone(&prober).run(replica.clone(), Arc::clone(&setup.seams.disk));
@@ -243,18 +307,21 @@ fn spawn_gateway_tasks(
         alarmed: alarms.watch(),
     };
     supervisor.spawn("batcher", batcher.run());
-    supervisor.spawn("leader link monitor", gateway.clone().watch_leader_link());
+    supervisor.spawn("leader link monitor", health.clone().watch_leader_link());
 
     supervisor.spawn("membership", membership::run(gateway.clone()));
     supervisor.spawn_once("endorser", endorser::run(gateway.clone()));
-    supervisor.spawn_once("empty block proposer", empty_block::run(gateway.clone()));
+    supervisor.spawn_once(
+        "empty block proposer",
+        empty_block::run(gateway.clone(), health.clone()),
+    );
     supervisor.spawn_once("compact archive proposer", compact_archive::run(gateway.clone()));
     supervisor.spawn_once(
         "seal monitor",
-        seal_monitor::run(gateway.clone(), setup.config.cluster.seal),
+        seal_monitor::run(gateway.clone(), health.clone(), setup.config.cluster.seal),
     );
     supervisor.spawn_once("rules announcer", rules_announcer::run(gateway.clone()));
-    supervisor.spawn_once("storage check", gateway.clone().check_storage_regularly());
+    supervisor.spawn_once("storage check", health.clone().check_storage_regularly());
 
     supervisor.spawn(
         "event publisher",
@@ -268,7 +335,7 @@ fn spawn_gateway_tasks(
         withhold_when_alarmed(replica.clone(), alarms.clone()),
     );
     supervisor.spawn("disk reporter", disk_watchdog.clone().report_to(replica.clone()));
-    let monitored = gateway.clone();
+    let monitored = health.clone();
     supervisor.spawn("majority monitor", async move { monitored.listen().await });
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use ed25519_dalek::Signer as _;
 use ledger::{NodeId, Signature};
 use serde_json::json;
-use server::gateway::Backend as _;
+use server::backend::Reads as _;
 use server::runtime::admin_command::{self, AdminCommand, AdminTask};
 use tokio::time::{Instant, sleep};
 
@@ -53,7 +53,7 @@ impl Operator {
 
     /// Sends an admin command to a node, and returns whether it was executed.
     async fn order(&mut self, node: NodeId, order: AdminTask) -> bool {
-        let Some(gateway) = self.gateway(node) else {
+        let Some(backend) = self.backend(node) else {
             return false;
         };
 
@@ -63,7 +63,7 @@ impl Operator {
             cluster: self.site.borrow().setup.id(),
             node,
             order,
-            not_after: gateway.glance().now.plus(admin_command::LIFETIME_MS / 2),
+            not_after: backend.glance().now.plus(admin_command::LIFETIME_MS / 2),
             nonce: now_ms.to_string(),
         };
         let sign = |message: &[u8]| Signature(admin.sign(message).to_bytes());

@@ -17,9 +17,11 @@ use ledger::query::certificate::Proof;
 use ledger::{Action, Digest, Epoch, NodeId};
 use raft::offline::{self, Image};
 use serde_json::json;
+use server::backend::Reads as _;
 use server::cluster::recovery::Source;
 use server::cluster::restored;
-use server::gateway::{Backend as _, Gateway, sign_envelope};
+use server::gateway::sign_envelope;
+use server::node_backend::NodeBackend;
 use tokio::time::{Instant, sleep};
 
 use super::site::{self, SharedSite};
@@ -167,9 +169,9 @@ impl Operator {
 
         // With an even number of voters, the removal would leave a quorum and be valid.
         if nodes.len() % 2 == 1
-            && let Some(gateway) = self.gateway(contacted)
+            && let Some(backend) = self.backend(contacted)
         {
-            let body = self.removal_request(wrong, &gateway);
+            let body = self.removal_request(wrong, &backend);
             let timeout = Duration::from_secs(12);
             match self
                 .http
@@ -193,11 +195,11 @@ impl Operator {
     }
 
     /// The body of a request in which the admin removes a node. It expires ten seconds after the time at
-    /// `gateway`.
-    fn removal_request(&mut self, node: NodeId, gateway: &Gateway) -> serde_json::Value {
+    /// `backend`.
+    fn removal_request(&mut self, node: NodeId, backend: &NodeBackend) -> serde_json::Value {
         let admin = key(self.site.borrow().seed, "admin", 0);
         let cluster = self.site.borrow().setup.id();
-        let not_after = gateway.glance().now.plus(10_000);
+        let not_after = backend.glance().now.plus(10_000);
         let nonce = u128::from(self.rng.next()).to_be_bytes();
 
         let envelope = sign_envelope(&admin, cluster, nonce, not_after, Action::RevokeNode { node });
@@ -290,7 +292,7 @@ impl Operator {
         let before = self
             .site
             .borrow()
-            .gateways
+            .backends
             .values()
             .filter_map(site::newest_epoch)
             .max();
@@ -312,18 +314,18 @@ impl Operator {
 
     /// Whether a node is out of quarantine and has a certificate for an epoch after `before`.
     fn has_certificate_after(&self, node: NodeId, before: Option<Epoch>) -> bool {
-        let Some(gateway) = self.gateway(node) else {
+        let Some(backend) = self.backend(node) else {
             return false;
         };
 
         // A copy that is still in quarantine would count towards a majority of copies.
         let marks = DiskView::list(&self.site.borrow().disks[&node], "copy");
-        if gateway.is_quarantined() || marks.iter().any(|name| name == "quarantined") {
+        if backend.health().is_quarantined() || marks.iter().any(|name| name == "quarantined") {
             return false;
         }
 
         // Collect them first, because `certified` takes the ledger's lock again.
-        let epochs: Vec<Epoch> = gateway
+        let epochs: Vec<Epoch> = backend
             .ledger()
             .read()
             .epochs()
@@ -331,7 +333,7 @@ impl Operator {
             .collect();
         epochs
             .into_iter()
-            .any(|epoch| site::certified(&self.site, &gateway, epoch).is_some())
+            .any(|epoch| site::certified(&self.site, &backend, epoch).is_some())
     }
 
     /// Checks that the current ledger has every seal that was certified before a cut.
@@ -376,7 +378,7 @@ impl Operator {
         for node in nodes {
             let mut site = self.site.borrow_mut();
             site.kept_down.insert(*node);
-            site.gateways.remove(node);
+            site.backends.remove(node);
             site.requested.push(Step::Inject(Fault::crash(*node, None)));
         }
         sleep(Duration::from_millis(5)).await;
@@ -447,8 +449,8 @@ impl Operator {
         (1..=self.site.borrow().nodes).collect()
     }
 
-    fn gateway(&self, node: NodeId) -> Option<Gateway> {
-        self.site.borrow().gateways.get(&node).cloned()
+    fn backend(&self, node: NodeId) -> Option<NodeBackend> {
+        self.site.borrow().backends.get(&node).cloned()
     }
 
     fn lineage(&self) -> Lineage {

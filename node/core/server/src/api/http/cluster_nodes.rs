@@ -78,7 +78,7 @@ impl ClusterNodes {
     /// once they are removed.
     pub(crate) fn current(&self, backend: &dyn Backend) -> Vec<ClusterNode> {
         let status = backend.status();
-        let health = backend.health();
+        let health = backend.health_report();
 
         // Follow the members that have joined or moved since the start.
         let mut clients = self.clients.lock();

@@ -12,13 +12,13 @@ use serde_json::json;
 
 use crate::api::http::response::NOW;
 use crate::api::http::{AppState, body, response};
-use crate::backend::{Backend, Health, NodeStatus, RequestError};
+use crate::backend::{Backend, HealthReport, NodeStatus, RequestError};
 use crate::metrics::prometheus_text;
 use crate::runtime::disk_watchdog;
 use crate::runtime::status::LedgerStatus;
 
 /// The reasons why a node is not ready; empty if it is.
-pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Health) -> Vec<String> {
+pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &HealthReport) -> Vec<String> {
     if health.removed {
         return vec![RequestError::Removed.to_string()];
     }
@@ -66,7 +66,7 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
 }
 
 fn not_ready(backend: &dyn Backend) -> Vec<String> {
-    missing(&backend.status(), &backend.glance(), &backend.health())
+    missing(&backend.status(), &backend.glance(), &backend.health_report())
 }
 
 /// Names the broken direction of the link between a node and the leader, and the remedy.

@@ -426,7 +426,7 @@ fn both_parsers_agree_on_random_batches() {
                 &[("content-type", media)],
                 body,
             );
-            let ledger = crate::backend::Backend::ledger(&*client.solo).read();
+            let ledger = client.solo.ledger.read();
             let booked: Vec<_> = ledger
                 .epochs()
                 .flat_map(|epoch| ledger.statements(epoch))

@@ -22,6 +22,7 @@ mod round_trip;
 mod rules;
 mod schemas;
 mod signing;
+mod solo_backend;
 mod stream;
 mod terms;
 mod totals;
@@ -37,7 +38,6 @@ use axum::body::{Body, to_bytes};
 use axum::http::{HeaderMap, Request, StatusCode};
 use config::Cluster;
 use ed25519_dalek::{Signer, SigningKey};
-use futures::future::BoxFuture;
 use ledger::log::block::Attestation;
 use ledger::{
     Action, Body as EntryBody, Entry, Envelope, Epoch, Genesis, Ledger, NodeId, Nonce, PublicKey, Signature,
@@ -48,8 +48,8 @@ use serde_json::{Value, json};
 use tower::ServiceExt;
 
 use crate::archive::ArchiveStatus;
-use crate::backend::{Backend, Grouping, Health, NodeStatus, Receipt, RequestError};
-use crate::runtime::admin_command::{self, AdminCommand, AdminError, AdminOutcome, AdminTask};
+use crate::backend::{BareLedger, HealthReport, NodeStatus, Reads as _, Receipt, RequestError, Writes as _};
+use crate::runtime::admin_command::{self, AdminCommand, AdminTask};
 use crate::runtime::events::{Events, NodeEvent};
 
 const NODE: NodeId = 1;
@@ -68,6 +68,7 @@ fn public(key: &SigningKey) -> PublicKey {
 /// A single-node backend that applies actions immediately, and signs blocks if signing is enabled.
 struct Solo {
     ledger: Arc<RwLock<Ledger>>,
+    bare: BareLedger,
     events: Events,
     state: Mutex<State>,
 }
@@ -80,7 +81,7 @@ struct State {
     /// The errors to return for the next requests.
     faults: VecDeque<RequestError>,
     status: NodeStatus,
-    health: Health,
+    health: HealthReport,
     archive: ArchiveStatus,
     barriers: usize,
     /// The digests of the admin commands received.
@@ -121,13 +122,15 @@ impl Solo {
             faults: VecDeque::new(),
             status,
             archive: ArchiveStatus::default(),
-            health: Health::default(),
+            health: HealthReport::default(),
             barriers: 0,
             obeyed: BTreeSet::new(),
             is_private: false,
         };
+        let ledger = Arc::new(RwLock::new(Ledger::new()));
         let solo = Solo {
-            ledger: Arc::new(RwLock::new(Ledger::new())),
+            bare: BareLedger::new(Arc::clone(&ledger), key(1)),
+            ledger,
             events: Events::default(),
             state: Mutex::new(state),
         };
@@ -202,105 +205,6 @@ impl Solo {
             duplicate: answer.duplicate,
             now: applied.now,
         })
-    }
-}
-
-impl Backend for Solo {
-    fn readable(&self, _epoch: Epoch) -> BoxFuture<'_, Result<(), RequestError>> {
-        Box::pin(std::future::ready(Ok(())))
-    }
-
-    fn is_private(&self) -> bool {
-        self.state.lock().is_private
-    }
-
-    fn events(&self) -> Events {
-        self.events.clone()
-    }
-
-    fn archive(&self) -> ArchiveStatus {
-        self.state.lock().archive
-    }
-
-    fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, RequestError>> {
-        let nonce = nonce.unwrap_or_else(|| self.nonce());
-        Box::pin(async move {
-            // Yield once, as a real log would before it commits.
-            tokio::task::yield_now().await;
-            self.order(self.envelope(&key(3), nonce, action))
-        })
-    }
-
-    fn grouping(&self) -> Option<Grouping> {
-        Some(Grouping {
-            signer: public(&key(3)),
-            archiving: config::Archiving::default().policy(),
-        })
-    }
-
-    fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, RequestError>> {
-        Box::pin(async move { self.order(envelope) })
-    }
-
-    fn barrier(&self) -> BoxFuture<'_, Result<(), RequestError>> {
-        let mut state = self.state.lock();
-        state.barriers += 1;
-        let fault = state.faults.pop_front();
-        Box::pin(async move { fault.map_or(Ok(()), Err) })
-    }
-
-    fn ledger(&self) -> &Arc<RwLock<Ledger>> {
-        &self.ledger
-    }
-
-    fn status(&self) -> NodeStatus {
-        self.state.lock().status.clone()
-    }
-
-    fn health(&self) -> Health {
-        self.state.lock().health.clone()
-    }
-
-    fn signed(&self, _: u64) -> BoxFuture<'_, bool> {
-        let signs = self.state.lock().signs;
-        Box::pin(async move {
-            // Use tokio's cooperative budget, as a real channel would.
-            tokio::task::coop::consume_budget().await;
-            signs
-        })
-    }
-
-    fn has_signed(&self, _: u64) -> bool {
-        self.state.lock().signs
-    }
-
-    fn obey(&self, order: AdminCommand) -> BoxFuture<'_, Result<AdminOutcome, AdminError>> {
-        let mut state = self.state.lock();
-        let new = state.obeyed.insert(order.digest());
-        let leads = state.status.leader == Some(state.status.node);
-        Box::pin(async move {
-            match order.order {
-                _ if !new => Err(AdminError::Repeated),
-                AdminTask::Transfer { .. } if !leads => Err(AdminError::NotLeader { leader: None }),
-                AdminTask::Transfer { to } => Ok(AdminOutcome::Leads(to)),
-                AdminTask::Snapshot {} => Ok(AdminOutcome::Snapshot(Some(7))),
-                AdminTask::Repair { .. } => Ok(AdminOutcome::Intact),
-            }
-        })
-    }
-
-    fn node_key(&self) -> PublicKey {
-        public(&key(1))
-    }
-
-    fn sign(&self, message: &[u8]) -> Signature {
-        Signature(key(1).sign(message).to_bytes())
-    }
-
-    fn nonce(&self) -> Nonce {
-        let mut state = self.state.lock();
-        state.nonces += 1;
-        u128::from(state.nonces).to_be_bytes()
     }
 }
 

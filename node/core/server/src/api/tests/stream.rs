@@ -19,7 +19,7 @@ use crate::api::http::memory_budget::MemoryBudget;
 use crate::api::http::request_log::RequestIds;
 use crate::api::http::state::Limits;
 use crate::api::routes::stream;
-use crate::backend::Backend;
+use crate::backend::{Backend, Reads as _};
 use crate::backend::RequestError;
 use crate::base::stream_protocol::{StreamRequest, StreamResponse, take};
 use crate::metrics::Metrics;

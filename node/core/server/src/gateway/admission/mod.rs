@@ -13,7 +13,7 @@ use ledger::base::canonical::Canonical as _;
 use ledger::{Envelope, Ledger, Outcome, PublicKey, Refusal};
 
 use super::Gateway;
-use crate::backend::{Backend as _, Receipt, RequestError};
+use crate::backend::{Receipt, RequestError};
 use crate::limits::rate::{Exceeded, InFlight, Rate};
 
 /// What to do with a client's envelope.

@@ -10,7 +10,7 @@ use ledger::{Envelope, NodeId};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::backend::{Backend as _, RequestError};
+use crate::backend::RequestError;
 use crate::gateway::Gateway;
 use crate::gateway::peer_protocol::{self, Request};
 use crate::runtime::host::Resource;
@@ -44,14 +44,9 @@ impl Shortages {
 
 impl Gateway {
     /// Records what this node is low on, and tells the other members.
-    pub(in crate::gateway) fn report_shortage(&self, low: Option<Resource>) {
+    pub(crate) fn report_shortage(&self, low: Option<Resource>) {
         let node = self.replica().status().id;
         let was_low = self.inner.peers.shortages.set(node, low);
-
-        let notices = &self.inner.notices;
-        notices.set("shortage", low.map(|resource| resource.shortage_of(node)));
-        notices.set("refusing values", self.why_values_are_refused());
-
         if !was_low && low.is_none() {
             return;
         }
@@ -65,7 +60,7 @@ impl Gateway {
     }
 
     /// The reason and the remedy, if the cluster takes no new values.
-    pub(in crate::gateway) fn why_values_are_refused(&self) -> Option<String> {
+    pub(crate) fn why_values_are_refused(&self) -> Option<String> {
         let low = self.inner.peers.shortages.current();
         if low.is_empty() {
             return None;

@@ -24,7 +24,7 @@ pub(crate) use self::member_versions::copy_seen_version;
 use super::cadence;
 use super::peer_protocol::{self, Report, Request, Response};
 use super::timestamp::{Clocks, TimePolicy, majority_time, millis};
-use crate::backend::{Health, Registry, RequestError};
+use crate::backend::{HealthReport, Registry, RequestError};
 use crate::base::seams::Clock;
 use crate::runtime::link_stats::LinkStats;
 use crate::runtime::status::{CachedCount, StatusCell};
@@ -382,7 +382,7 @@ impl PeerProber {
     }
 
     /// The majority's time, or without a majority this node's. It is never before the ledger's.
-    pub(super) fn estimated_time(&self) -> Timestamp {
+    pub(crate) fn estimated_time(&self) -> Timestamp {
         let clocks = self.clocks();
         clocks
             .majority
@@ -410,7 +410,7 @@ impl PeerProber {
         self.state.lock().unreachable.contains_key(&node)
     }
 
-    pub(super) fn is_removed(&self) -> bool {
+    pub(crate) fn is_removed(&self) -> bool {
         self.state.lock().removed
     }
 
@@ -426,7 +426,7 @@ impl PeerProber {
             .count(&self.ledger, |ledger, _| ledger.access().policy())
     }
 
-    pub(super) fn health(&self) -> Health {
+    pub(crate) fn health(&self) -> HealthReport {
         let sealing = self.sealing_policy().map_or(self.sealing, |policy| Sealing {
             auto: policy.auto,
             grace_epochs: policy.grace_epochs,
@@ -440,7 +440,7 @@ impl PeerProber {
         let minus = |a: Timestamp, b: Timestamp| a.get().cast_signed() - b.get().cast_signed();
         let state = self.state.lock();
         let clock_ahead_ms = |node: &NodeId| Some((*node, minus(state.clock_of(*node)?, clocks.own)));
-        Health {
+        HealthReport {
             clocks_ahead_ms: state.members.iter().filter_map(clock_ahead_ms).collect(),
             removed: state.removed,
             registry,
@@ -454,7 +454,7 @@ impl PeerProber {
             },
             skew_ms: clocks.majority.map(|time| minus(clocks.own, time)),
             too_old: state.versions.too_old(),
-            ..Health::default()
+            ..HealthReport::default()
         }
     }
 }

@@ -17,10 +17,9 @@ use tokio::sync::{Mutex, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::Gateway;
-use super::peer_protocol::Request;
-use crate::backend::Backend as _;
+use super::Biller;
 use crate::community::{self, Computed, Finished, Job, Jobs, Progress, Query, RunError, RunStatus};
+use crate::gateway::peer_protocol::Request;
 
 /// How long a voter works on a run at most.
 const TIMEOUT: Duration = Duration::from_secs(3600);
@@ -31,39 +30,41 @@ const GRACE: Duration = Duration::from_secs(10);
 /// A node computes one run at a time for its clients, and one for its peers. With a single lock, two nodes
 /// could deadlock.
 #[derive(Default)]
-pub(super) struct Runs {
+pub(crate) struct Runs {
     jobs: Jobs,
     for_clients: Mutex<()>,
     for_peers: Mutex<()>,
 }
 
-impl Gateway {
-    pub(super) async fn run_status(&self, query: Query, is_final: bool) -> Result<RunStatus, RunError> {
-        let jobs = &self.inner.peers.runs.jobs;
-        let (job, is_new) =
-            threads::block_in_place(|| jobs.find_or_add(&self.inner.view.read(), query, is_final))?;
+impl Biller {
+    pub(crate) async fn run_status(
+        self: &Arc<Self>,
+        query: Query,
+        is_final: bool,
+    ) -> Result<RunStatus, RunError> {
+        let jobs = &self.runs.jobs;
+        let (job, is_new) = threads::block_in_place(|| jobs.find_or_add(&self.view.read(), query, is_final))?;
         if is_new {
-            self.inner
-                .supervisor
-                .spawn_once("billing run", self.clone().run_job(Arc::clone(&job)));
+            self.supervisor
+                .spawn_once("billing run", Arc::clone(self).run_job(Arc::clone(&job)));
         }
         job.status().await
     }
 
-    async fn run_job(self, job: Arc<Job>) {
-        let mut stopping = self.inner.supervisor.stopping();
+    async fn run_job(self: Arc<Self>, job: Arc<Job>) {
+        let mut stopping = self.supervisor.stopping();
         tokio::select! {
             biased;
             () = stopping.wait_for(|stops| *stops).map(drop) => {}
-            result = self.compute_and_confirm(&job) => self.inner.peers.runs.jobs.finish(&job, result),
+            result = self.compute_and_confirm(&job) => self.runs.jobs.finish(&job, result),
         }
     }
 
     /// Computes a run. For a final one, the voters compute it at the same time, and their signatures are
     /// collected.
     async fn compute_and_confirm(&self, job: &Job) -> Result<Finished, RunError> {
-        let _turn = self.inner.peers.runs.for_clients.lock().await;
-        let voters = self.inner.view.read().voters().clone();
+        let _turn = self.runs.for_clients.lock().await;
+        let voters = self.view.read().voters().clone();
         let (first, others) = self.split_voters(&voters);
         let request = if job.query.accepted.is_empty() {
             Request::ConfirmRun(job.query.clone())
@@ -106,7 +107,7 @@ impl Gateway {
         if let Some(message) = self.run_message(&job.query, &computed)
             && job.is_final
         {
-            answers.push((self.replica().status().id, self.sign(&message)));
+            answers.push((self.replica.status().id, self.sign(&message)));
             if quorum(&voters, &message, &answers).is_none() {
                 let give_up = sleep(3 * took + GRACE);
                 answers.extend(self.ask(&others, &request, TIMEOUT, give_up).await);
@@ -124,7 +125,7 @@ impl Gateway {
         progress: &Progress,
         on_signable: impl FnOnce() + Send,
     ) -> Result<Computed, RunError> {
-        let run = community::compute(&*self.inner.archive, query, progress, on_signable);
+        let run = community::compute(&*self.archive, query, progress, on_signable);
         let mut run = pin!(AssertUnwindSafe(run).catch_unwind());
         let result =
             std::future::poll_fn(|context| threads::block_in_place(|| run.as_mut().poll(context))).await;
@@ -140,19 +141,19 @@ impl Gateway {
         let run = computed.signable()?;
 
         // Never sign the recomputation of a recorded run, because it skips the checks of the seals.
-        if query.recorded.is_some() || self.inner.alarms.raised() {
+        if query.recorded.is_some() || self.alarms.raised() {
             return None;
         }
-        Some(run.header().signed_bytes(self.inner.cluster, &query.community))
+        Some(run.header().signed_bytes(self.cluster, &query.community))
     }
 
     /// This node's signature of the run that its own ledger gives for a peer's query.
-    pub(super) async fn confirm_run(self, query: Query) -> Option<Signature> {
+    pub(crate) async fn confirm_run(self: Arc<Self>, query: Query) -> Option<Signature> {
         // Spawn a task, so that the peer's other requests aren't blocked. Dropping the `JoinSet` cancels it.
         let mut task = JoinSet::new();
         task.spawn(timeout(TIMEOUT, async move {
-            self.replica().wait_applied(query.entry, GRACE).await.ok()?;
-            let _turn = self.inner.peers.runs.for_peers.lock().await;
+            self.replica.wait_applied(query.entry, GRACE).await.ok()?;
+            let _turn = self.runs.for_peers.lock().await;
 
             let computed = self.compute_run(&query, &Progress::default(), || ()).await;
             let computed = computed

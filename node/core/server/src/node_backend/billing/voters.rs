@@ -1,6 +1,7 @@
 //! Carries the requests to confirm a bill between [`Billing`](crate::billing::Billing) and the other voters.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,10 +13,9 @@ use proofs::bill::confirmation_bytes;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use super::Gateway;
-use super::peer_protocol::{self, Request, Response};
-use crate::backend::Backend as _;
+use super::Biller;
 use crate::billing::{Claim, Peers};
+use crate::gateway::peer_protocol::{self, Request, Response};
 
 /// The maximum time that a voter spends on a confirmation. A bill's size is limited, so only a node that
 /// hangs needs this long.
@@ -25,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(3600);
 /// this bounds its backlog.
 const VOTER_QUEUE: Duration = Duration::from_secs(30);
 
-impl Peers for Gateway {
+impl Peers for Biller {
     fn split(&self, voters: &Voters) -> (Vec<NodeId>, Vec<NodeId>) {
         self.split_voters(voters)
     }
@@ -36,7 +36,7 @@ impl Peers for Gateway {
     }
 
     fn own_signature(&self, message: &[u8]) -> Option<(NodeId, Signature)> {
-        (!self.inner.alarms.raised()).then(|| (self.replica().status().id, self.sign(message)))
+        (!self.alarms.raised()).then(|| (self.replica.status().id, self.sign(message)))
     }
 }
 
@@ -58,11 +58,11 @@ fn request_for(
     }
 }
 
-impl Gateway {
+impl Biller {
     /// The other voters that make a quorum with this node, reachable ones first, and the rest.
     pub(super) fn split_voters(&self, voters: &Voters) -> (Vec<NodeId>, Vec<NodeId>) {
-        let own = self.replica().status().id;
-        let unreachable = self.prober().health().unreachable;
+        let own = self.replica.status().id;
+        let unreachable = self.prober.health().unreachable;
 
         // Each node begins with the ids after its own, which spreads the work.
         let nodes: BTreeSet<NodeId> = voters.0.iter().flatten().map(|voter| voter.node).collect();
@@ -102,7 +102,7 @@ impl Gateway {
     }
 
     async fn ask_one(&self, node: NodeId, request: Bytes, timeout: Duration) -> Option<(NodeId, Signature)> {
-        let answer = self.replica().call(node, request, timeout).await.ok()?;
+        let answer = self.replica.call(node, request, timeout).await.ok()?;
         match peer_protocol::decode(&answer)? {
             Response::BillConfirmed(signature) => Some((node, signature)),
             _ => None,
@@ -110,17 +110,17 @@ impl Gateway {
     }
 
     /// This node's signature of a peer's bill, if its own ledger gives the same.
-    pub(super) async fn confirm_bill(self, claim: Claim) -> Option<Signature> {
+    pub(crate) async fn confirm_bill(self: Arc<Self>, claim: Claim) -> Option<Signature> {
         // Spawn a task, so that the peer's other requests aren't blocked. Dropping the `JoinSet` cancels it.
         let mut task = JoinSet::new();
         task.spawn(timeout(TIMEOUT, async move {
             let deadline = Instant::now() + VOTER_QUEUE;
-            self.replica()
+            self.replica
                 .wait_applied(claim.query.entry, VOTER_QUEUE)
                 .await
                 .ok()?;
 
-            let reference = self.inner.billing.check(claim, deadline).await?;
+            let reference = self.bills.check(claim, deadline).await?;
             let (_, signature) = self.own_signature(&confirmation_bytes(reference))?;
             Some(signature)
         }));

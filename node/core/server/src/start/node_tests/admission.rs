@@ -8,7 +8,8 @@ use ledger::{Action, Digest, Envelope, Grant, Limit, Role};
 use super::three_nodes::{
     Three, act, asked, edge, epoch, key, on_local_set, reached, settle, stop, upsert, within,
 };
-use crate::gateway::{Backend as _, RequestError, sign_envelope};
+use crate::backend::Reads as _;
+use crate::gateway::{RequestError, sign_envelope};
 use crate::runtime::host::{HostStatus, Resource};
 use crate::start::Node;
 
@@ -35,7 +36,10 @@ async fn start_with(rules: u32, settings: &str) -> (Three, [Node; 3]) {
         three.start(3, None).await,
     ];
     for node in &nodes {
-        reached("probes", || node.gateway().health().round_trips.len() == 2).await;
+        reached("probes", || {
+            node.backend().health().report().round_trips.len() == 2
+        })
+        .await;
     }
     for grant in [
         grant(READER, Role::Reader),
@@ -56,7 +60,7 @@ fn set_limit(limit: Limit, value: u64) -> Action {
 }
 
 fn sign(node: &Node, signer: u8, nonce: u8, action: Action) -> Envelope {
-    let ledger = node.gateway().glance();
+    let ledger = node.backend().glance();
     sign_envelope(
         &key(signer),
         ledger.cluster,
@@ -74,7 +78,7 @@ async fn send(node: &Node, envelope: &Envelope) -> (&'static str, bool) {
         Err(RequestError::LowResources { .. }) => "low_resources",
         Err(error) => panic!("{error}"),
     };
-    (code, node.gateway().query().remembered(&envelope.id()).is_some())
+    (code, node.backend().query().remembered(&envelope.id()).is_some())
 }
 
 #[tokio::test]
@@ -149,7 +153,7 @@ async fn a_full_budget_is_temporary_if_the_cluster_file_turns_on_sealing() {
         assert_eq!(send(one, &first).await.0, "ok");
         // The write is accepted if the scheduler has already sealed the first epoch.
         assert!(matches!(send(one, &second).await.0, "budget_busy" | "ok"));
-        reached("a seal", || !one.gateway().query().has_unsealed(epoch(1))).await;
+        reached("a seal", || !one.backend().query().has_unsealed(epoch(1))).await;
         assert_eq!(send(one, &second).await.0, "ok");
         act(one, set_limit(Limit::MemoryBytes, 3_000)).await;
         assert_eq!(send(one, &third).await.0, "over_budget");
@@ -184,8 +188,10 @@ async fn values_are_refused_only_while_no_majority_has_room() {
                 low_on,
                 ..HostStatus::default()
             };
-            node.gateway().report_host(host, node.gateway().glance().now);
-            one.gateway().health().refusing_values
+            node.backend()
+                .health()
+                .report_host(host, node.backend().glance().now);
+            one.backend().health().report().refusing_values
         };
         let [first, second] = [1, 2].map(|nonce| sign(&one, METERING, nonce, settle("flat", 7, 5)));
         report(&two, Some(Resource::Disk));

@@ -5,7 +5,7 @@ use ledger::model::balancing_rule::Rule;
 use ledger::{Action, AssetUpsert};
 
 use super::three_nodes::{Three, act, certified, epoch, on_local_set, settle, stop, within};
-use crate::gateway::{Backend as _, RequestError};
+use crate::gateway::RequestError;
 use crate::start::Node;
 
 pub(super) fn batch(meters: [&str; 2]) -> Action {

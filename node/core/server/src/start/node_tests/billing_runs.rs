@@ -7,7 +7,7 @@ use super::three_nodes::{
     Three, act, asked, certified, edge, epoch, key, on_local_set, reached, stop, upsert, within,
 };
 use crate::community::example::{self, EPOCHS, START, record, seal, sealed_values, value};
-use crate::gateway::{Backend as _, sign_envelope};
+use crate::gateway::sign_envelope;
 use crate::start::Node;
 
 async fn poll(node: &Node, request: &str) -> Value {

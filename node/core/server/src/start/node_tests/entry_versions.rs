@@ -5,7 +5,7 @@ use ledger::model::contract::ppa::Replacement;
 use ledger::{Action, AssetId, MicroCurrency, Wh};
 
 use super::three_nodes::{Three, act, key, on_local_set, settle, stop, within};
-use crate::gateway::{Backend as _, sign_envelope};
+use crate::gateway::sign_envelope;
 
 /// An action of each entry version, oldest first. The newest version has none.
 fn actions() -> [Action; NEWEST as usize - 1] {

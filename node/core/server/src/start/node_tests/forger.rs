@@ -10,7 +10,7 @@ use raft::FileDisk;
 use super::three_nodes::{Three, act, key, on_local_set, reached, stop, upsert, within};
 use crate::fault_injection::byzantine::{ByzantineConfig, Misbehaviour};
 use crate::gateway::peer_protocol::{self, Request};
-use crate::gateway::{Backend as _, sign_envelope};
+use crate::gateway::sign_envelope;
 use crate::start::{Home, Node};
 
 /// Such a checkpoint would raise every node's alarm.
@@ -32,7 +32,7 @@ async fn no_peer_gets_a_checkpoint_logged_under_old_rules() {
 
         for node in &nodes {
             act(node, upsert("roof", None, None)).await;
-            assert_eq!(node.gateway().status().alarms, Vec::<String>::new());
+            assert_eq!(node.backend().health().status().alarms, Vec::<String>::new());
         }
         stop(nodes).await;
     })
@@ -93,7 +93,8 @@ async fn the_certified_only_file_makes_a_node_under_old_rules_refuse_an_uncertif
         let notice = "refused a snapshot from node 1: it has no certificate";
         let has_notice = || {
             lagging
-                .gateway()
+                .backend()
+                .health()
                 .notices()
                 .iter()
                 .any(|shown| shown.contains(notice))

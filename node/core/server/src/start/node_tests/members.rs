@@ -8,18 +8,18 @@ use ledger::{Action, Body, Entry, Envelope, Timestamp};
 
 use super::three_nodes::{Three, act, key, on_local_set, reached, settle, stop, within};
 use crate::backend::ChangeRefusal;
-use crate::gateway::{Backend as _, RequestError, sign_envelope};
+use crate::gateway::{RequestError, sign_envelope};
 use crate::start::Node;
 
 /// Nodes 1 and 2 without node 3: the leader, the follower, and the admin's removal of the follower.
 async fn two_of(three: &Three) -> (Node, Node, Envelope) {
     let (one, two) = (three.start(1, None).await, three.start(2, None).await);
     let not_after = act(&one, settle("pv", 7, 5)).await.now.plus(600_000);
-    let (leader, follower) = match one.gateway().status().leader {
+    let (leader, follower) = match one.backend().health().status().leader {
         Some(1) => (one, two),
         _ => (two, one),
     };
-    let node = follower.gateway().status().node;
+    let node = follower.backend().health().status().node;
     let removal = Action::RevokeNode { node };
     let removal = sign_envelope(&key(101), three.genesis.cluster(), [1; 16], not_after, removal);
     (leader, follower, removal)
@@ -33,7 +33,7 @@ async fn the_leader_checks_a_removal_that_a_faulty_peer_forwards_as_a_proposal()
         // Encode the request by hand: version 1, `Propose`, one envelope, no attestations.
         let supervisor = (0u8, vec![Bytes::from(removal.to_bytes())], Vec::<Bytes>::new());
         let request = postcard::to_vec(&(1_u8, &supervisor)).expect("bytes");
-        let to = leader.gateway().status().node;
+        let to = leader.backend().health().status().node;
         let answer = follower
             .gateway()
             .replica()
@@ -68,9 +68,12 @@ async fn a_logged_removal_is_deferred_while_it_would_leave_no_live_majority() {
         // for the log to grow.
         reached("some roll calls", || replica.status().applied >= Some(index + 4)).await;
         act(&leader, settle("pv", 7, 5)).await;
-        assert_eq!(leader.gateway().status().configs, [[1, 2, 3].into()]);
+        assert_eq!(leader.backend().health().status().configs, [[1, 2, 3].into()]);
         let last = three.start(3, None).await;
-        reached("the removal", || leader.gateway().status().voters.len() == 2).await;
+        reached("the removal", || {
+            leader.backend().health().status().voters.len() == 2
+        })
+        .await;
         stop([leader, follower, last]).await;
     })
     .await;
@@ -82,11 +85,14 @@ async fn a_leader_hands_over_before_its_own_removal_enters_the_log() {
         let three = Three::with_steady_leader();
         let (leader, follower, _) = two_of(&three).await;
         let last = three.start(3, None).await;
-        let before = leader.gateway().status();
+        let before = leader.backend().health().status();
 
         act(&follower, Action::RevokeNode { node: before.node }).await;
-        assert!(follower.gateway().status().term > before.term);
-        reached("the removal", || follower.gateway().status().voters.len() == 2).await;
+        assert!(follower.backend().health().status().term > before.term);
+        reached("the removal", || {
+            follower.backend().health().status().voters.len() == 2
+        })
+        .await;
         act(&last, settle("pv", 7, 5)).await;
         stop([leader, follower, last]).await;
     })
@@ -98,7 +104,7 @@ async fn simultaneous_unsafe_removals_at_leader_and_follower_are_both_refused_wi
     on_local_set(async {
         let three = Three::with_steady_leader();
         let (leader, follower, _) = two_of(&three).await;
-        let id = |node: &Node| node.gateway().status().node;
+        let id = |node: &Node| node.backend().health().status().node;
         let remove = |via: &Node, node| {
             let gateway = via.gateway().clone();
             async move { gateway.submit(Action::RevokeNode { node }, None).await }

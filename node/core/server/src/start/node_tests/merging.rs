@@ -4,7 +4,6 @@ use ledger::model::roster::{Row, roster_id};
 use ledger::{Action, AssetId, Outcome, RosterBatch, StatementId};
 
 use super::three_nodes::{Three, act, epoch, on_local_set, stop, within};
-use crate::gateway::Backend as _;
 
 #[tokio::test]
 async fn merged_packed_batches_keep_their_own_rows_and_refusals() {

@@ -7,8 +7,8 @@ use raft::{BoxFuture, Capture, Committed, Replica, RestoreError, Service, StateM
 use tokio::sync::{mpsc, oneshot};
 
 use super::three_nodes::{Three, on_local_set, reached, stop, upsert, within};
+use crate::gateway::RequestError;
 use crate::gateway::peer_protocol::{self, Request, Response};
-use crate::gateway::{Backend as _, RequestError};
 use crate::start::Node;
 
 type Responder = oneshot::Sender<Response>;

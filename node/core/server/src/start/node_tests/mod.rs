@@ -21,8 +21,9 @@ use self::three_nodes::{
     Held, Three, act, asked, certified, edge, epoch, has_begun, key, on_local_set, reached, sample_actions,
     settle, stop, upsert, within,
 };
+use crate::backend::{Archives as _, Control as _, Reads as _, Signing as _};
 use crate::fault_injection::byzantine::{self, ByzantineConfig, Misbehaviour};
-use crate::gateway::{Backend as _, RequestError, sign_envelope};
+use crate::gateway::{RequestError, sign_envelope};
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminTask};
 use crate::start::Node;
 
@@ -79,7 +80,7 @@ async fn a_founder_reports_the_rules_of_its_genesis_before_applying_it() {
         let alone = three.start(1, None).await;
 
         let (_, status) = asked(&edge(&alone), "/api/cluster/status").await;
-        assert!(!alone.gateway().glance().begun);
+        assert!(!alone.backend().glance().begun);
         assert!(status.contains(r#""in_force":5"#), "{status}");
         stop([alone]).await;
     })
@@ -143,7 +144,7 @@ async fn a_node_without_a_majority_reports_that_and_names_no_leader() {
                     .expect("a leader");
             }
             let is_left = |node: &Node| {
-                let status = node.gateway().status();
+                let status = node.backend().health().status();
                 (status.leader == Some(status.node)) == leads
             };
             reached("a leader that all know", || {
@@ -158,7 +159,7 @@ async fn a_node_without_a_majority_reports_that_and_names_no_leader() {
                     .disk_failed(&std::io::Error::other("gone"));
                 within("an end", node.shutdown()).await.expect_err("the disk");
             }
-            let is_alone = || left.gateway().status().silent_for.is_some();
+            let is_alone = || left.backend().health().status().silent_for.is_some();
             reached("silence", is_alone).await;
             let (status, ready) = asked(&edge(&left), "/readyz").await;
             assert_eq!(status, 503);
@@ -188,10 +189,10 @@ async fn a_node_without_a_majority_reports_that_and_names_no_leader() {
             let (status, asset) = asked(&edge(&left), "/api/asset/get?assetId=pv&consistency=local").await;
             assert_eq!(status, 200, "{asset}");
 
-            let id = u8::try_from(left.gateway().status().node).expect("small");
+            let id = u8::try_from(left.backend().health().status().node).expect("small");
             let back = three.start(id % 3 + 1, None).await;
             reached("a majority", || !is_alone()).await;
-            reached("a leader", || left.gateway().status().leader.is_some()).await;
+            reached("a leader", || left.backend().health().status().leader.is_some()).await;
             // Readiness follows a moment later, once the node has heard from that leader and caught up.
             wait_for_readyz(&left).await;
             stop([left, back]).await;
@@ -308,7 +309,7 @@ async fn a_node_whose_requests_timed_out_without_a_leader_serves_once_one_is_ele
             assert_eq!(read, Err(RequestError::NoLeader));
         }
         assert_eq!(gateway.waiting(), []);
-        assert_eq!(gateway.status().pending, 0);
+        assert_eq!(one.backend().health().status().pending, 0);
         let others = [three.start(2, None).await, three.start(3, None).await];
         within("a start", gateway.wait_ready())
             .await
@@ -359,7 +360,7 @@ async fn a_leadership_transfer_to_a_stopped_node_is_not_reported_as_done() {
             .expect("the node runs");
         let leader = first.status().leader.expect("it answered");
         let follower = nodes.remove(usize::from(leader == 1));
-        let to = follower.gateway().status().node;
+        let to = follower.backend().health().status().node;
         stop([follower]).await;
         let order = AdminCommand {
             cluster: three.genesis.cluster(),
@@ -368,7 +369,7 @@ async fn a_leadership_transfer_to_a_stopped_node_is_not_reported_as_done() {
             not_after: Timestamp::new(u64::from(u32::MAX) * 1_000).expect("a moment"),
             nonce: "once".to_owned(),
         };
-        let obeyed = within("an answer", nodes[0].gateway().obey(order)).await;
+        let obeyed = within("an answer", nodes[0].backend().obey(order)).await;
         assert!(matches!(obeyed, Err(AdminError::Impossible(_))), "{obeyed:?}");
         stop(nodes).await;
     })
@@ -394,7 +395,7 @@ async fn late_values_for_many_archived_epochs_are_not_merged_into_one_envelope()
             .await;
         }
         act(&nodes[0], settle("pv", 100, 5)).await;
-        reached("archiving", || gateway.archive().epochs >= 70).await;
+        reached("archiving", || nodes[0].backend().archive().epochs >= 70).await;
         let late = (0..70).map(|at| gateway.submit(settle("pv", at, 7), None));
         for settled in within("answers", futures::future::join_all(late)).await {
             assert_eq!(settled.expect("an answer").outcome.refusal(), None);
@@ -470,7 +471,7 @@ async fn a_restarted_cluster_resumes_from_its_logs_and_snapshots() {
                     "{:?}",
                     node.gateway().alarms().list()
                 );
-                let is_done = || node.gateway().status().backlog == 0;
+                let is_done = || node.backend().health().status().backlog == 0;
                 reached("an end of the actors' work", is_done).await;
             }
             stop(nodes).await;
@@ -521,7 +522,7 @@ async fn gate_epochs_are_archived_during_the_replay_at_startup() {
         }
         stop(nodes).await;
         let node = within("a start", three.start(1, None)).await;
-        let archived = node.gateway().archive().epochs;
+        let archived = node.backend().archive().epochs;
         assert!(archived >= 100, "{archived} of 200 epochs");
         stop([node]).await;
     })
@@ -567,7 +568,8 @@ async fn a_node_whose_signer_panics_becomes_unready_and_gives_up_leadership() {
         );
         let handed_over = || {
             nodes[0]
-                .gateway()
+                .backend()
+                .health()
                 .status()
                 .leader
                 .is_some_and(|leader| leader != 1)
@@ -630,7 +632,7 @@ async fn a_restarted_node_signs_a_recorded_block_again_if_the_log_lacks_its_sign
                 break;
             }
         }
-        let signed = async { while !two.gateway().signed(newest().header.index).await {} };
+        let signed = async { while !two.backend().signed(newest().header.index).await {} };
         within("its signature", signed).await;
         assert!(!newest().certified);
         stop([one, two]).await;
@@ -679,7 +681,7 @@ async fn assert_stops_signing(what: Misbehaviour) {
         );
         assert!(!nodes[0].gateway().alarms().raised() && !nodes[2].gateway().alarms().raised());
         assert!(
-            !nodes[1].gateway().signed(0).await,
+            !nodes[1].backend().signed(0).await,
             "a node with an alarm vouches for nothing"
         );
         let refused = within("a refusal", nodes[1].gateway().submit(settle("pv", 7, 5), None)).await;

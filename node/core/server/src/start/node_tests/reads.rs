@@ -8,7 +8,7 @@ use super::three_nodes::{
     Three, act, asked, certified, edge, epoch, on_local_set, reached, sample_actions, settle, stop, upsert,
     within,
 };
-use crate::gateway::Backend as _;
+use crate::backend::Reads as _;
 use crate::start::Node;
 
 /// A backlog of this size stops a node from applying entries.
@@ -25,7 +25,7 @@ async fn stalled(three: &Three) -> Vec<Node> {
         act(node, upsert("pv", None, None)).await;
         // Wait until all nodes have announced the rules that they support. After that they write only ticks
         // on their own.
-        reached("known builds", || node.gateway().glance().unaware.is_empty()).await;
+        reached("known builds", || node.backend().glance().unaware.is_empty()).await;
     }
     for node in &nodes {
         within("readiness", node.gateway().wait_ready())
@@ -35,7 +35,7 @@ async fn stalled(three: &Three) -> Vec<Node> {
             .await
             .expect("a leader");
     }
-    let status = |node: &Node| node.gateway().status();
+    let status = |node: &Node| node.backend().health().status();
     nodes.sort_by_key(|node| status(node).leader != Some(status(node).node));
     nodes.iter().for_each(|node| node.gateway().backlog().add(STALL));
     let gateway = nodes[0].gateway().clone();
@@ -48,7 +48,7 @@ async fn stalled(three: &Three) -> Vec<Node> {
 async fn resume(node: &Node) {
     node.gateway().backlog().done(STALL);
     let id = "new".parse().expect("an id");
-    reached("the asset", || node.gateway().query().asset(&id).is_some()).await;
+    reached("the asset", || node.backend().query().asset(&id).is_some()).await;
 }
 
 /// A read on a stalled node gets no answer until that node has applied the asset.

@@ -6,13 +6,14 @@ use futures::FutureExt as _;
 use ledger::{Action, Epoch, Outcome, PublicKey, SealPolicy};
 
 use super::three_nodes::{Three, act, epoch, has_begun, key, on_local_set, reached, settle, stop, within};
+use crate::backend::Reads as _;
 use crate::gateway::seal_waves::EpochOutcome;
-use crate::gateway::{Backend as _, RequestError, sign_envelope};
+use crate::gateway::{RequestError, sign_envelope};
 use crate::runtime::events::{NodeEvent, SubscriptionItem};
 use crate::start::Node;
 
 fn leads(node: &Node) -> bool {
-    let status = node.gateway().status();
+    let status = node.backend().health().status();
     status.leader == Some(status.node)
 }
 
@@ -95,7 +96,7 @@ async fn under_rules_6_a_backlog_takes_few_envelopes_and_passes_a_held_epoch() {
         };
         act_as(ADMIN, 2, node, audit).await;
 
-        let mut events = node.gateway().events().listen(None);
+        let mut events = node.backend().events().listen(None);
         let policy = SealPolicy {
             auto: true,
             grace_epochs: 0,
@@ -182,7 +183,7 @@ async fn no_wave_is_prepared_while_an_earlier_one_may_still_be_committed() {
         let caught_up = gateway.prepare_wave().await.expect("it leads");
 
         // Without a majority, the wave stays in the leader's log.
-        let id = u8::try_from(follower.gateway().status().node).expect("small");
+        let id = u8::try_from(follower.backend().health().status().node).expect("small");
         let logged = gateway.replica().status().last_log;
         stop([follower]).await;
         let sender = gateway.clone();

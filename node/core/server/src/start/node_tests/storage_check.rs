@@ -4,7 +4,6 @@ use std::fs;
 use std::time::Duration;
 
 use super::three_nodes::{Three, act, on_local_set, reached, settle, stop, within};
-use crate::gateway::Backend as _;
 
 #[tokio::test]
 async fn a_damaged_snapshot_is_taken_again_so_that_the_node_can_restart() {
@@ -15,12 +14,13 @@ async fn a_damaged_snapshot_is_taken_again_so_that_the_node_can_restart() {
             let one = three.start(1, None).await;
             let two = three.start(2, None).await;
             let gateway = one.gateway().clone();
+            let health = one.backend().health().clone();
             act(&one, settle("pv", 7, 5)).await;
             let taken = gateway.replica().trigger_snapshot(Duration::from_secs(60)).await;
             let index = taken.expect("a majority").expect("an entry");
 
-            gateway.check_storage().await;
-            assert!(gateway.health().storage_checked_at.is_some());
+            health.check_storage().await;
+            assert!(health.report().storage_checked_at.is_some());
             assert_eq!(gateway.replica().status().snapshot, Some(index), "it is intact");
 
             let path = three.dir.path().join(format!("node-1/snapshot/{index:020}.snap"));
@@ -29,10 +29,10 @@ async fn a_damaged_snapshot_is_taken_again_so_that_the_node_can_restart() {
             fs::write(&path, content).expect("written");
 
             // The entry saves waiting for the leader's next tick.
-            let checking = async { tokio::join!(gateway.check_storage(), act(&one, settle("pv", 7, 5))) };
+            let checking = async { tokio::join!(health.check_storage(), act(&one, settle("pv", 7, 5))) };
             within("a new snapshot", checking).await;
             reached("the old one's removal", || !path.exists()).await;
-            assert!(!gateway.notices().iter().any(|notice| notice.contains("damaged")));
+            assert!(!health.notices().iter().any(|notice| notice.contains("damaged")));
 
             stop([one]).await;
             stop([three.start(1, None).await, two]).await;

@@ -21,7 +21,7 @@ use tower::ServiceExt as _;
 
 use crate::base::seams::{Clock, Seams, SystemClock, SystemEntropy};
 use crate::fault_injection::byzantine::ByzantineConfig;
-use crate::gateway::{Backend as _, Receipt};
+use crate::gateway::Receipt;
 use crate::start::{Home, Node, NodeConfig, NodeOptions, start};
 
 /// An in-memory network whose connections are pairs of pipes and whose addresses are names.
@@ -348,7 +348,7 @@ pub(super) async fn act(node: &Node, action: Action) -> Receipt {
 
 /// A node's HTTP router.
 pub(super) fn edge(node: &Node) -> axum::Router {
-    crate::api::router(Arc::new(node.gateway().clone()), &Cluster::shipped())
+    crate::api::router(Arc::new(node.backend().clone()), &Cluster::shipped())
 }
 
 /// Sends a `GET` request and returns the status and the body.

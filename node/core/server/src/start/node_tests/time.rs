@@ -7,8 +7,9 @@ use serde_json::Value;
 use super::three_nodes::{
     Three, act, asked, certified, edge, key, on_local_set, reached, settle, stop, upsert, within,
 };
+use crate::backend::Reads as _;
 use crate::base::seams::{Clock as _, SystemClock};
-use crate::gateway::{Backend as _, Receipt, sign_envelope};
+use crate::gateway::{Receipt, sign_envelope};
 use crate::start::Node;
 
 const DAY: i64 = 86_400_000;
@@ -25,7 +26,10 @@ async fn start_all(three: &Three) -> [Node; 3] {
         within("a start", node.gateway().wait_ready())
             .await
             .expect("the node runs");
-        reached("a survey", || node.gateway().health().clocks_ahead_ms.len() == 2).await;
+        reached("a survey", || {
+            node.backend().health().report().clocks_ahead_ms.len() == 2
+        })
+        .await;
     }
     nodes
 }
@@ -113,8 +117,8 @@ async fn an_idle_leader_advances_the_time() {
         // tick.
         for _ in 0..2 {
             three.shift_clocks(&ALL, 21_000);
-            reached("a tick", || nodes[0].gateway().glance().now >= now.plus(20_000)).await;
-            now = nodes[0].gateway().glance().now;
+            reached("a tick", || nodes[0].backend().glance().now >= now.plus(20_000)).await;
+            now = nodes[0].backend().glance().now;
         }
         stop(nodes).await;
     })
@@ -142,7 +146,7 @@ async fn a_leaders_wrong_clock_does_not_move_the_ledger_time_and_is_reported_as_
     on_local_set(async {
         let three = Three::new("");
         let nodes = start_all(&three).await;
-        let leader = nodes[0].gateway().status().leader.expect("it is ready");
+        let leader = nodes[0].backend().health().status().leader.expect("it is ready");
         let wrong = &nodes[usize::try_from(leader - 1).expect("small")];
         for (shift_ms, skew_ms) in [(DAY, DAY), (-2 * DAY, -DAY)] {
             three.shift_clocks(&[leader], shift_ms);
@@ -174,7 +178,7 @@ async fn a_leaders_wrong_clock_does_not_move_the_ledger_time_and_is_reported_as_
         }
         // The ledger time does follow when a majority's clocks move.
         three.shift_clocks(&ALL, 2 * DAY);
-        reached("a jump", || is_about(wrong.gateway().glance().now, 2 * DAY)).await;
+        reached("a jump", || is_about(wrong.backend().glance().now, 2 * DAY)).await;
         stop(nodes).await;
     })
     .await;
@@ -188,7 +192,7 @@ async fn time_jumps_although_a_member_has_never_run() {
         keyed(&nodes[0]).await;
 
         three.shift_clocks(&ALL, DAY);
-        reached("a jump", || is_about(nodes[0].gateway().glance().now, DAY)).await;
+        reached("a jump", || is_about(nodes[0].backend().glance().now, DAY)).await;
         assert!(keyed(&nodes[1]).await.duplicate);
         stop(nodes).await;
     })

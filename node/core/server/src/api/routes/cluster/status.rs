@@ -14,7 +14,7 @@ use serde_json::json;
 
 use crate::api::routes::health;
 use crate::api::wire;
-use crate::backend::{Backend, Health};
+use crate::backend::{Backend, HealthReport};
 use crate::runtime::disk_watchdog::HUNG_AFTER;
 use crate::runtime::host::{HostStatus, Resource};
 
@@ -22,7 +22,7 @@ use crate::runtime::host::{HostStatus, Resource};
 pub(super) fn node_status(backend: &dyn Backend) -> Status {
     let status = backend.status();
     let ledger = backend.glance();
-    let health = backend.health();
+    let health = backend.health_report();
     let key = backend.node_key();
     let registry = &health.registry;
 
@@ -150,7 +150,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
 }
 
 /// What this node knows of a member and of the link to it.
-fn member(health: &Health, node: NodeId, key: &PublicKey) -> Member {
+fn member(health: &HealthReport, node: NodeId, key: &PublicKey) -> Member {
     let unreachable = match health.unreachable.get(&node) {
         Some(_) if health.unlinkable.contains(&node) => Some("both nodes only dial out".to_owned()),
         why => why.cloned(),

@@ -31,7 +31,7 @@ use serde_json::Value;
 
 use self::Actor::*;
 use super::{BEGUN, Client, EPOCH_MS, Got, NODE, Solo, key, public};
-use crate::backend::Backend as _;
+use crate::backend::{Reads as _, Writes as _};
 use crate::keys::reader_token;
 
 /// The current epoch, from entry 100 to entry 999.
