@@ -11,8 +11,8 @@ use config::{Archiving, Limits, Log, Sealing, Timing};
 use ledger::model::seal::Seal;
 use ledger::model::statement::Kind;
 use ledger::{Epoch, Ledger, ROOT, Timestamp};
-use study::{Replay, SealFigures};
 use server::backend::Reads as _;
+use study::{Replay, SealFigures};
 
 use super::Scenario;
 use super::clients::{self, REQUEST_MS, Shared};

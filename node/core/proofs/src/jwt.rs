@@ -59,7 +59,7 @@ pub fn issuer(key: &PublicKey) -> String {
 
 /// Creates and signs a token.
 pub fn issue(claims: &Claims, key: &PublicKey, sign: impl FnOnce(&[u8]) -> Signature) -> String {
-    let mut payload = serde_json::to_value(claims).unwrap_or_default();
+    let mut payload = serde_json::to_value(claims).expect("claims are plain JSON");
     payload["iss"] = issuer(key).into();
     payload["sub"] = "EAF".into();
     payload["aud"] = claims.cluster.as_str().into();

@@ -290,10 +290,15 @@ impl Proof {
 
     /// Serializes the proof as the JSON text of a proof file.
     pub fn to_json(&self) -> String {
+        self.try_to_json().expect("a proof is plain JSON")
+    }
+
+    /// Like [`Proof::to_json`], for a node, which must not panic.
+    #[doc(hidden)]
+    pub fn try_to_json(&self) -> serde_json::Result<String> {
         let mut json = Vec::with_capacity(self.estimated_bytes());
-        // No part of it can fail to serialize, and the result is UTF-8.
-        let _ = serde_json::to_writer(&mut json, self);
-        String::from_utf8(json).unwrap_or_default()
+        serde_json::to_writer(&mut json, self)?;
+        String::from_utf8(json).map_err(serde::ser::Error::custom)
     }
 
     /// A length that its JSON rarely exceeds. Growing the text of a year would take as long as writing it.

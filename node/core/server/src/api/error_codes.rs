@@ -196,6 +196,11 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
         "the signer has exceeded its rate; the request had no effect; see Retry-After",
     ),
     (
+        500,
+        "internal_error",
+        "the node can't serialize its response; a write may have taken effect",
+    ),
+    (
         503,
         "no_leader",
         "no leader is known, or this node was removed or its disk hangs; the request had no effect; see Retry-After",

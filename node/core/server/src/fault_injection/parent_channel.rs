@@ -149,8 +149,7 @@ impl ParentChannel {
 
 /// Encodes a message as one line of JSON.
 pub fn json_line(what: &impl Serialize) -> Vec<u8> {
-    // Serializing the messages of this channel can't fail.
-    let mut line = serde_json::to_vec(what).unwrap_or_default();
+    let mut line = serde_json::to_vec(what).expect("this channel's messages are plain JSON");
     line.push(b'\n');
     line
 }

@@ -60,8 +60,11 @@ pub struct AdminCommand {
 impl AdminCommand {
     /// The digest that identifies the command.
     pub fn digest(&self) -> Digest {
-        // Serializing this struct to JSON can't fail.
-        ledger::crypto::digest::digest("order", &serde_json::to_vec(self).unwrap_or_default())
+        ledger::crypto::digest::digest("order", &self.to_json())
+    }
+
+    fn to_json(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("a command has only strings and numbers")
     }
 }
 
@@ -101,8 +104,7 @@ pub enum AdminError {
 
 /// Signs an admin command.
 pub fn issue(order: &AdminCommand, key: &PublicKey, sign: impl FnOnce(&[u8]) -> Signature) -> String {
-    // Serializing this struct to JSON can't fail.
-    let payload = serde_json::to_vec(order).unwrap_or_default();
+    let payload = order.to_json();
     let header = base64url(protected(key, TYP_ORDER).as_bytes());
     let message = format!("{header}.{}", base64url(&payload));
     let signature = sign(message.as_bytes());

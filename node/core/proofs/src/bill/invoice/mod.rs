@@ -161,8 +161,7 @@ fn page(invoice: &Invoice, community: &str, letterhead: &Letterhead, footer: Opt
     };
     let title = escape(&title);
 
-    // Strings can't fail to serialize.
-    let encoded = base64url(&serde_json::to_vec(letterhead).unwrap_or_default());
+    let encoded = base64url(&serde_json::to_vec(letterhead).expect("a letterhead has only strings"));
     format!(
         "{HEAD}{INVOICE_STYLE}{LETTERHEAD}{encoded}\">\n<title>{title}</title>\n<header>\n<div>\n{}</div>\n<div>\n{}</div>\n</header>\n\
          <h1>{title}</h1>\n{}{}{}{}<footer>\n{}</footer>\n</html>\n",

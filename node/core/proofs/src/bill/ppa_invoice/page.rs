@@ -65,8 +65,7 @@ impl Invoice {
     pub fn page(&self) -> Result<String, Malformed> {
         let amounts = Amounts::of(self)?;
         let title = escape(&format!("{} {}", amounts.kind(), self.number));
-        // Strings and integers can't fail to serialize.
-        let embedded = base64url(&serde_json::to_vec(self).unwrap_or_default());
+        let embedded = base64url(&serde_json::to_vec(self).expect("an invoice is plain JSON"));
         let format = self.format();
 
         Ok(format!(

@@ -32,13 +32,16 @@ pub struct ProofWithCauses {
 
 impl ProofWithCauses {
     /// The response's body.
-    pub fn to_json(&self) -> String {
-        let causes = serde_json::json!(self.causes);
-        let notes = serde_json::json!(self.notes);
-        format!(
-            r#"{{"causes":{causes},"notes":{notes},"proof":{}}}"#,
-            self.proof.to_json()
-        )
+    ///
+    /// # Errors
+    /// A part can't be serialized.
+    pub fn to_json(&self) -> serde_json::Result<String> {
+        let causes = serde_json::to_value(&self.causes)?;
+        let notes = serde_json::to_value(&self.notes)?;
+        let proof = self.proof.try_to_json()?;
+        Ok(format!(
+            r#"{{"causes":{causes},"notes":{notes},"proof":{proof}}}"#
+        ))
     }
 }
 

@@ -117,6 +117,9 @@ pub(crate) enum ApiError {
     NotAdopted,
     #[error("the Idempotency-Key was used for another request within 15 minutes; choose another")]
     KeyReused { now: Option<Timestamp> },
+    /// A fault of the program. A write may have taken effect all the same.
+    #[error("the node can't serialize its response: {0}")]
+    Serialization(#[from] serde_json::Error),
     #[error(transparent)]
     Request(#[from] RequestError),
     #[error(transparent)]
@@ -250,6 +253,7 @@ impl ApiError {
             ApiError::Causes(_) => (StatusCode::CONFLICT, "has_causes"),
             ApiError::NotAdopted => (StatusCode::CONFLICT, "rules_too_old"),
             ApiError::KeyReused { .. } => (StatusCode::CONFLICT, "nonce_reused"),
+            ApiError::Serialization(_) => (StatusCode::INTERNAL_SERVER_ERROR, "internal_error"),
             ApiError::Denied(denial) => denial_status(denial),
             ApiError::Admin(error) => admin_status(error),
             ApiError::Request(error) => request_status(error),

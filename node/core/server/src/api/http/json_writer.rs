@@ -37,6 +37,7 @@ pub(crate) fn chunks(write: Write) -> Chunks {
         last_sent_byte: b'[',
         chunks: sender,
         next: None,
+        failure: None,
     });
 
     // The writer is no task of its own. It is merged into the stream, to which it adds only its error.
@@ -55,13 +56,15 @@ pub(crate) struct JsonWriter {
     chunks: mpsc::Sender<Chunk>,
     /// The offset of the list's next page, once a page is selected that isn't the last.
     next: Option<usize>,
+    /// Why a value in `text` is incomplete. It ends the response in place of the next chunk.
+    failure: Option<serde_json::Error>,
 }
 
 impl JsonWriter {
     fn put(&mut self, value: &impl Serialize) {
-        // Serializing can't fail: the output is a vector, and all map keys are strings.
-        let written = serde_json::to_writer(&mut self.text, value);
-        debug_assert!(written.is_ok(), "{written:?}");
+        if let Err(error) = serde_json::to_writer(&mut self.text, value) {
+            self.failure.get_or_insert(error);
+        }
     }
 
     /// Writes a comma, unless a list, an object or the value of a member begins here.
@@ -106,14 +109,18 @@ impl JsonWriter {
     /// Sends the buffer once it is a full chunk, and waits until the client has read it.
     pub(crate) async fn flush_if_full(&mut self) -> Result<(), ApiError> {
         if self.text.len() >= CHUNK_BYTES {
-            self.flush().await;
+            self.flush().await?;
             // Yield, so that a long response doesn't starve other tasks on this thread.
             tokio::task::yield_now().await;
         }
         Ok(())
     }
 
-    async fn flush(&mut self) {
+    async fn flush(&mut self) -> Result<(), ApiError> {
+        if let Some(error) = self.failure.take() {
+            return Err(error.into());
+        }
+
         self.last_sent_byte = self.text.last().copied().unwrap_or(self.last_sent_byte);
         let chunk = Chunk {
             text: std::mem::replace(&mut self.text, Vec::with_capacity(CHUNK_BYTES)).into(),
@@ -121,11 +128,11 @@ impl JsonWriter {
         };
         // The receiver also polls this future, so the send can't fail.
         let _ = self.chunks.send(chunk).await;
+        Ok(())
     }
 
     pub(crate) async fn finish(mut self) -> Result<(), ApiError> {
-        self.flush().await;
-        Ok(())
+        self.flush().await
     }
 
     /// The requested page of a list of `len` items. Records the next page's offset for the response header.

@@ -36,7 +36,7 @@ pub(crate) struct ApiResponse {
 
 /// A response's body. `memory_bytes` is what it takes from the [`MemoryBudget`] until it is sent.
 enum Content {
-    Value(Value),
+    Value(serde_json::Result<Value>),
     Streamed {
         memory_bytes: usize,
         write: Write,
@@ -59,11 +59,11 @@ impl ApiResponse {
 
     /// A short response. It passes through a [`Value`], which sorts the fields by name.
     pub(crate) fn json(body: impl Serialize) -> ApiResponse {
-        serde_json::json!(body).into()
+        ApiResponse::new(Content::Value(serde_json::to_value(body)))
     }
 
     pub(crate) fn list(items: impl Iterator<Item: Serialize>) -> ApiResponse {
-        Value::from_iter(items.map(|item| serde_json::json!(item))).into()
+        ApiResponse::new(Content::Value(items.map(serde_json::to_value).collect()))
     }
 
     /// A streamed response, with at most `rows` rows in memory at once.
@@ -113,7 +113,7 @@ impl ApiResponse {
     ) -> Result<Response, ApiError> {
         let now = || self.now.unwrap_or_else(&ledger_time);
         match self.body {
-            Content::Value(body) => Ok(with_next_header(json(StatusCode::OK, body, now()), self.next)),
+            Content::Value(body) => Ok(with_next_header(json(StatusCode::OK, body?, now()), self.next)),
             Content::Document {
                 media,
                 memory_bytes,
@@ -137,7 +137,7 @@ impl ApiResponse {
 
 impl From<Value> for ApiResponse {
     fn from(body: Value) -> Self {
-        ApiResponse::new(Content::Value(body))
+        ApiResponse::new(Content::Value(Ok(body)))
     }
 }
 
@@ -220,4 +220,38 @@ fn document(media: &'static str, text: String, permit: Permit, now: Timestamp) -
 fn response(status: StatusCode, body: Body, now: Timestamp) -> Response {
     let media = HeaderValue::from_static("application/json");
     (status, [(CONTENT_TYPE, media), (NOW, now.get().into())], body).into_response()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::api::error_codes::ERROR_CODES;
+
+    /// JSON has no form for a key that is a pair.
+    fn unserializable() -> BTreeMap<(u8, u8), u8> {
+        BTreeMap::from([((1, 2), 3)])
+    }
+
+    #[tokio::test]
+    async fn a_value_that_cannot_be_serialized_is_an_error_in_each_kind_of_response() {
+        let streamed = ApiResponse::streamed(1, |mut out| async move {
+            out.item(&unserializable());
+            out.finish().await
+        });
+        let budget = MemoryBudget::new(1 << 20);
+
+        for response in [
+            ApiResponse::json(unserializable()),
+            ApiResponse::list([unserializable()].into_iter()),
+            streamed,
+        ] {
+            let sent = response.respond(&budget, false, || Timestamp::ZERO).await;
+            let (status, code) = sent.expect_err("there is no body to send").status();
+
+            assert_eq!((status.as_u16(), code), (500, "internal_error"));
+            assert!(ERROR_CODES.iter().any(|(_, listed, _)| *listed == code));
+        }
+    }
 }

@@ -347,6 +347,8 @@ fn may_return(route: &Route, code: &str) -> bool {
         "no_leader" | "stopping" | "archive_damaged" => writes || reads,
         // Only unknown paths and the binary stream return these.
         "unknown_action" | "malformed_frame" | "upgrade_required" => false,
+        // A fault of the program is no part of an action's contract.
+        "internal_error" => false,
         _ => true,
     }
 }

@@ -189,7 +189,7 @@ async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         }
         if format == Some("proof_with_causes") {
             let body = ProofWithCauses { proof, causes, notes };
-            return Ok(threads::block_in_place(|| body.to_json()));
+            return Ok(threads::block_in_place(|| body.to_json())?);
         }
 
         let estimated_partners = match format {
@@ -208,7 +208,7 @@ fn render(
     estimated_partners: Vec<EstimatedPartner>,
 ) -> Result<String, ApiError> {
     if format == Some("proof") {
-        return Ok(proof.to_json());
+        return Ok(proof.try_to_json()?);
     }
 
     let bill = Bill::of(&proof).map_err(|why| RequestError::Damaged {
@@ -220,7 +220,8 @@ fn render(
 
     // A second request may get a newer block or other signers, and so a proof that doesn't fit the page.
     if format == Some("invoice_with_proof") {
-        let both = serde_json::json!({"invoice": bill.render(Format::Invoice), "proof": proof.to_json()});
+        let both =
+            serde_json::json!({"invoice": bill.render(Format::Invoice), "proof": proof.try_to_json()?});
         return Ok(both.to_string());
     }
 
@@ -229,5 +230,5 @@ fn render(
         proof,
         estimated_partners,
     };
-    Ok(serde_json::to_string(&body).unwrap_or_default())
+    Ok(serde_json::to_string(&body)?)
 }

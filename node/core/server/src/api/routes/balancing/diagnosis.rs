@@ -62,7 +62,7 @@ async fn respond(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 active: diagnosis.active.contains(id),
                 checked_before: diagnosis.checked_before,
             });
-            Ok(serde_json::to_string(&Vec::from_iter(listed)).unwrap_or_default())
+            Ok(serde_json::to_string(&Vec::from_iter(listed))?)
         },
     ))
 }

@@ -123,7 +123,7 @@ async fn documents(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             billed_until: records.last_run().map(|run| run.last.get()),
             documents: documents.collect(),
         };
-        Ok(serde_json::to_string(&all).unwrap_or_default())
+        Ok(serde_json::to_string(&all)?)
     }))
 }
 

@@ -53,13 +53,13 @@ fn month(json: &Json) -> Result<Month, ParseError> {
 }
 
 /// The JSON of a finished run's result.
-fn done(result: impl Serialize) -> String {
-    serde_json::to_string(&Polled {
+fn done(result: impl Serialize) -> Result<String, ApiError> {
+    let polled = Polled {
         done: true,
         progress: None,
         result: Some(result),
-    })
-    .unwrap_or_default()
+    };
+    Ok(serde_json::to_string(&polled)?)
 }
 
 /// Starts or polls a run that the voters don't sign.
@@ -200,7 +200,7 @@ async fn completeness(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 .retain(|meter| viewer.reads(&ledger, &meter.member));
             completeness.prices.fill("a price is missing".to_owned());
         }
-        Ok(done(Checked { completeness }))
+        done(Checked { completeness })
     };
 
     let status = poll_unsigned(&request, query).await;
@@ -242,7 +242,7 @@ async fn run(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         }
 
         let computed = &finished.computed;
-        Ok(done(BillingRun {
+        done(BillingRun {
             number: computed.number,
             recorded,
             entry: computed.entry,
@@ -259,7 +259,7 @@ async fn run(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             },
             record,
             obstacle,
-        }))
+        })
     };
 
     let status = request.backend.billing_run(query, is_final).await?;
@@ -352,12 +352,12 @@ async fn invoice(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             })?;
         Ok(match format {
             Some("html") => pages::html(&proof, &letterhead),
-            Some("proof") => serde_json::to_string(&proof).unwrap_or_default(),
+            Some("proof") => serde_json::to_string(&proof)?,
             _ => done(MemberInvoice {
                 recorded,
                 invoice: proof.invoice.clone(),
                 proof: recorded.then_some(proof),
-            }),
+            })?,
         })
     };
     let media = if format == Some("html") {
@@ -384,11 +384,11 @@ async fn proofs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let proofs = result.invoices[page.of(total)]
             .iter()
             .filter_map(|invoice| result.proof(&invoice.member, &certificate));
-        Ok(done(Proofs {
+        done(Proofs {
             total,
             root: Hex(run.root),
             proofs: proofs.collect(),
-        }))
+        })
     };
 
     let status = poll_unsigned(&request, query).await?;

@@ -55,6 +55,8 @@ pub(super) struct EventWriter {
     changed: Option<RangeInclusive<Epoch>>,
     /// The time of the last `epochs` event.
     epochs_sent: Instant,
+    /// Why an event is missing from `buffer`. It ends the stream, so that no later id skips that event.
+    failure: Option<serde_json::Error>,
 }
 
 impl EventWriter {
@@ -75,6 +77,7 @@ impl EventWriter {
             last_write: Instant::now(),
             changed: None,
             epochs_sent: Instant::now(),
+            failure: None,
         }
     }
 
@@ -227,9 +230,15 @@ impl EventWriter {
         }
 
         let name = kind.name();
-        // Serializing can't fail, because all map keys are strings. Compact JSON has no line breaks, so it
-        // fits one `data` line.
-        let data = serde_json::to_string(data).unwrap_or_default();
+        // Compact JSON has no line breaks, so it fits one `data` line.
+        let data = match serde_json::to_string(data) {
+            Ok(data) => data,
+            Err(error) => {
+                self.failure = Some(error);
+                return;
+            }
+        };
+
         self.last_event_start = self.buffer.len();
         self.buffer.push_str(&format!("event: {name}\ndata: {data}\n\n"));
     }
@@ -260,6 +269,17 @@ impl EventWriter {
     }
 
     async fn send(&mut self, text: String) -> Result<(), Disconnected> {
+        if let Some(error) = self.failure.take() {
+            let name = Kind::Unavailable.name();
+            let data = json!(ApiError::from(error).detail());
+            // The stream ends whether or not the client still listens.
+            let _ = self
+                .out
+                .send(format!("event: {name}\ndata: {data}\n\n").into())
+                .await;
+            return Err(Disconnected);
+        }
+
         self.last_event_start = 0;
         self.last_write = Instant::now();
         self.out.send(text.into()).await.map_err(|_| Disconnected)

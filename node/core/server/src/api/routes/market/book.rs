@@ -116,9 +116,8 @@ async fn book(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let with_curves = async move {
         Ok(threads::block_in_place_if(size > MAX_PAGE, || {
             book.curves = Some(curves(&cleared));
-            // Strings and integers always serialize.
-            serde_json::to_string(&book).unwrap_or_default()
-        }))
+            serde_json::to_string(&book)
+        })?)
     };
     Ok(ApiResponse::document("application/json", size * ORDER_BYTES, with_curves).with_next(next))
 }
