@@ -7,7 +7,7 @@ mod node_count;
 use std::ffi::OsString;
 use std::fs::{File, TryLockError};
 use std::net::{TcpListener, ToSocketAddrs as _};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use admin::cluster_file::{self, openness};

@@ -21,4 +21,4 @@ pub use live_switch::LiveSwitch;
 pub use ports::free_address;
 pub use process::{NodeProcess, NodeSpec, last_log_line, read_log};
 pub use proxy::Proxy;
-pub use recipes::recipes;
+pub use recipes::{log_path, recipes};

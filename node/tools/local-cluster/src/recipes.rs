@@ -1,7 +1,7 @@
 //! The command lines with which a cluster's nodes are started.
 
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use causes::Failure;
 use config::{Cluster, identity};
@@ -22,8 +22,13 @@ pub fn recipes(cluster: &Cluster, file: Option<&Path>, data: &Path) -> Result<Ve
             id,
             program: program.clone(),
             arguments,
-            log: identity::node_dir(data, id).join("log"),
+            log: log_path(data, id),
         }
     };
     Ok(cluster.nodes.iter().map(|node| recipe(node.id)).collect())
+}
+
+/// The file to which a node that was started by its recipe logs.
+pub fn log_path(data: &Path, node: u64) -> PathBuf {
+    identity::node_dir(data, node).join("log")
 }

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use calls::leader;
+use local_cluster::log_path;
 use protocol::response::node::status::Status;
 use tokio::time::Instant;
 
 use super::blocks::{Batch, Copies};
 use crate::cli::fault_wording::{Faults, subject};
-use crate::cli::up::log_path;
 
 /// How long a node may take to respond, or to confirm and sign a block, before that is reported.
 const GRACE: Duration = Duration::from_secs(3);
