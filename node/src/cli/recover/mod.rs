@@ -122,7 +122,7 @@ impl Recover {
         if let Some((file, request)) = self.signed.as_ref().zip(signed.as_ref())
             && repeat::is_recorded(data, &genesis, &request.recovery)
         {
-            return Err(repeat::used_request(file).into());
+            return Err(repeat::used_request(file));
         }
 
         let admin = self.admin_key()?;
@@ -149,7 +149,7 @@ impl Recover {
         if let Some((file, request)) = self.signed.as_ref().zip(signed.as_ref())
             && repeat::has_been_run(data, &genesis, source.ledger().lineage(), &request.recovery).await?
         {
-            return Err(repeat::used_request(file).into());
+            return Err(repeat::used_request(file));
         }
         let access = source.ledger().access();
         if !access.admins().contains(&identity::public(&admin)) {
@@ -327,7 +327,7 @@ impl Recover {
             return Err(at(path)("this is your own request; send it to another admin"));
         }
         if repeat::is_recorded(&self.place.data, genesis, &request.recovery) {
-            return Err(repeat::used_request(path).into());
+            return Err(repeat::used_request(path));
         }
         if !genesis.admins.contains(&key) {
             errln!(
