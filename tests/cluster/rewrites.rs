@@ -18,6 +18,10 @@ const DAYS: u64 = 4;
 const START: u64 = 1_900_008;
 const PRODUCED_WH: u64 = 200;
 
+fn is_of_day(name: &str, day: u64) -> bool {
+    name.starts_with(&format!("{:013}-", START + day * DAY))
+}
+
 /// A roof that supplies a flat, and what the flat has drawn in each epoch.
 struct Trade {
     cluster: Cluster,
@@ -28,7 +32,7 @@ struct Trade {
 impl Trade {
     /// Starts a cluster, and waits until all days are archived.
     fn archived(nodes: u64) -> Trade {
-        let options = format!("[log]\nkeep_entries = 5\n[archive]\nafter_epochs = {DAY}\n");
+        let options = format!("[archive]\nafter_epochs = {DAY}\n");
         let mut trade = Trade {
             cluster: Plan::nodes(nodes).options(&options).start(),
             drawn_wh: vec![0; (DAYS * DAY) as usize],
@@ -107,11 +111,24 @@ impl Trade {
 
     /// Deletes a node's files of a day.
     fn lose_day(&self, id: u64, day: u64) {
-        let first = format!("{:013}-", START + day * DAY);
-        let lost = self.names(id).into_iter().filter(|name| name.starts_with(&first));
-        for name in lost {
-            fs::remove_file(self.cluster.path(&format!("data/node-{id}/disk/archive/{name}")))
-                .expect("a file");
+        self.remove_files(id, self.names(id).iter().filter(|name| is_of_day(name, day)));
+    }
+
+    fn remove_files<'a>(&self, id: u64, names: impl Iterator<Item = &'a String>) {
+        for name in names {
+            let path = self.cluster.path(&format!("data/node-{id}/disk/archive/{name}"));
+            fs::remove_file(path).expect("a file");
+        }
+    }
+
+    /// Waits until these nodes have written a day again, and deletes its `earlier` files. A snapshot would do
+    /// that too, but ordering one also purges the log, so that a lagging node would never need the files.
+    fn delete_replaced(&self, ids: &[u64], earlier: &BTreeSet<String>, day: u64) {
+        for &id in ids {
+            eventually(&format!("node {id} has written day {day} again"), SOON, || {
+                (self.names(id).difference(earlier).count() >= 2).then_some(())
+            });
+            self.remove_files(id, earlier.iter().filter(|name| is_of_day(name, day)));
         }
     }
 
@@ -187,22 +204,32 @@ fn gate_days_are_corrected_while_nodes_are_killed_lag_and_lose_files() {
     // Node 3 misses two versions of a day, and loses the one that it has. The others delete theirs.
     trade.cluster.kill9(3);
     for wh in [170, 190] {
+        let earlier_files = trade.names(1);
         trade.correct(DAY + 1..DAY + 4, wh);
-        trade.converge(&[1, 2]);
+        trade.delete_replaced(&[1, 2], &earlier_files, 1);
     }
     trade.lose_day(3, 1);
     trade.cluster.restart(3);
     trade.converge(&[1, 2, 3]);
     trade.check_bills();
 
-    // Node 1 has the late value in its snapshot, and so needs the lost day only to write it again.
+    // Node 1 has the late value in its snapshot, and so needs the lost day only to write it again. By then the
+    // others have deleted their copies.
     let late = 3 * DAY + 2..3 * DAY + 3;
     trade.book(late.clone(), 20);
     trade.cluster.drop_log(&[1]);
     trade.cluster.kill9(1);
     trade.lose_day(1, 3);
     trade.seal(late);
+    trade.delete_replaced(&[2, 3], &corrected_files, 3);
     trade.cluster.restart(1);
+    eventually("node 1 has copied the other epochs from a peer", SOON, || {
+        trade
+            .cluster
+            .log(1)
+            .contains("with the help of a peer")
+            .then_some(())
+    });
     trade.converge(&[1, 2, 3]);
     trade.check_bills();
 

@@ -92,14 +92,18 @@ impl Archive {
 
     /// Archives all epochs that are due and can be evicted.
     pub(super) async fn archive_all(&self, ready_at: &watch::Receiver<Option<u64>>) -> io::Result<()> {
-        while let Some((task, pace)) = self.next(ready_at) {
+        loop {
+            let _alone = self.writing.lock().await;
+            let Some((task, pace)) = self.next(ready_at) else {
+                return Ok(());
+            };
+
             match task {
                 Task::Planned(ArchiveTask::Epoch(_)) => self.archive_batch(pace).await?,
                 Task::Planned(ArchiveTask::Group(epochs)) => self.archive_group(epochs, pace).await?,
                 Task::Rewrite(first) => self.rewrite_group(first).await?,
             }
         }
-        Ok(())
     }
 
     /// The next archiving task, and whether it may yield to all other work.

@@ -35,7 +35,7 @@ mod pass;
 mod rewriter;
 mod source;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -103,6 +103,10 @@ pub(crate) struct Archive {
     rewrites: AtomicU64,
     supplements: AtomicU64,
     rewrite_schedule: Mutex<RewriteSchedule>,
+    /// The first epochs of the groups whose rewrite has failed because no peer has their old files.
+    lost_groups: watch::Sender<BTreeSet<Epoch>>,
+    /// Held by whoever writes files and evicts epochs, which is nearly always the archiver.
+    writing: tokio::sync::Mutex<()>,
     compact_tables: CompactCache,
     /// Cached energy exchanges. Charts request them repeatedly.
     exchanged: Mutex<BTreeMap<ExchangeKey, (i128, i128)>>,
@@ -194,6 +198,8 @@ impl Archive {
             rewrites: AtomicU64::new(0),
             supplements: AtomicU64::new(0),
             rewrite_schedule: Mutex::default(),
+            lost_groups: watch::Sender::default(),
+            writing: tokio::sync::Mutex::default(),
             compact_tables: CompactCache::default(),
             exchanged: Mutex::default(),
         }

@@ -331,6 +331,13 @@ impl PeerService {
                 Some(gateway) => Box::pin(gateway.check_files_for_peer(epochs)).await,
                 None => Response::Busy,
             },
+            Request::EpochFiles(epoch) => match self.gateway() {
+                Some(gateway) => {
+                    let contents = Box::pin(gateway.files_for_peer(epoch)).await;
+                    contents.map_or(Response::Busy, Response::EpochFiles)
+                }
+                None => Response::Busy,
+            },
             Request::UsesFiles(claims) => {
                 let ledger = self.view.read_original().await;
                 Response::UsesFiles(

@@ -1,7 +1,8 @@
 //! Replaces the files of a small group after corrections.
 //!
 //! The corrected epochs come from memory. The others are copied from the old files, which stay until the next
-//! snapshot. While those can't be read, the corrected epochs stay in memory too.
+//! snapshot. While those can't be read, the corrected epochs stay in memory too, and the gateway looks for
+//! copies in its peers' new files.
 
 mod schedule;
 
@@ -33,15 +34,9 @@ impl Archive {
             return Ok(());
         };
 
-        let mut evictable = self.scan(evictable_members(&old), PACE).await?;
-        {
-            // A snapshot that has archived these epochs has also dropped their leaves.
-            let ledger = status::read(&self.ledger);
-            if !ledger.still_has(&old) {
-                return Ok(());
-            }
-            ledger.add_shared_leaves(&mut evictable);
-        }
+        let Some(evictable) = self.scan_evictable(&old).await? else {
+            return Ok(());
+        };
 
         // A restart forgets which of the loaded epochs are unchanged.
         if is_up_to_date(&old, &evictable) {
@@ -50,23 +45,83 @@ impl Archive {
             return Ok(());
         }
 
-        let mut epochs = match self.copy_members(&old).await {
-            Ok(copies) => copies,
-            // A failed disk stops the replica by itself, and a damaged file is being fetched.
-            Err(error) => {
-                if self.rewrite_schedule.lock().postpone(first, Instant::now()) {
-                    tracing::warn!(%first, %error, "can't write a corrected group again; will retry");
-                }
-                return Ok(());
+        match self.copy_members(&old).await {
+            Ok(copies) => {
+                self.replace_group(&old, evictable, copies).await?;
             }
-        };
-        epochs.extend(evictable.iter().cloned());
-        epochs.sort_by_key(ArchivedEpoch::epoch);
-
-        let mut held = Vec::new();
-        let pieces = self.write_pieces(epochs.into(), &mut held).await?;
-        self.replace_and_evict(&old, pieces, evictable).await;
+            // A failed disk stops the replica by itself, and a damaged file is being fetched.
+            Err(error) => self.postpone_rewrite(first, &error),
+        }
         Ok(())
+    }
+
+    fn postpone_rewrite(&self, first: Epoch, error: &AttachmentError) {
+        if self.rewrite_schedule.lock().postpone(first, Instant::now()) {
+            tracing::warn!(%first, %error, "can't write a corrected group again; will retry");
+        }
+        if matches!(error, AttachmentError::Damaged { is_lost: true, .. }) {
+            self.lost_groups.send_if_modified(|groups| groups.insert(first));
+        }
+    }
+
+    /// Waits until a rewrite fails because no peer has the old files, and returns its group's first epoch.
+    pub(crate) async fn next_lost_group(&self) -> Epoch {
+        let mut changes = self.lost_groups.subscribe();
+        loop {
+            let mut first = None;
+            self.lost_groups.send_if_modified(|groups| {
+                first = groups.pop_first();
+                false
+            });
+            if let Some(first) = first {
+                return first;
+            }
+
+            // Waiting on the channel can't fail, because `self` owns its sender.
+            let _ = changes.changed().await;
+        }
+    }
+
+    /// Writes a group again without its old files. `copies` has the members that don't come from memory,
+    /// ascending. Returns `false` if they disagree with the ledger, or writing fails.
+    pub(crate) async fn rewrite_with_copies(&self, first: Epoch, copies: Vec<ArchivedEpoch>) -> bool {
+        let _alone = self.writing.lock().await;
+        let Some((old, _held)) = self.hold_group(first) else {
+            return false;
+        };
+
+        // Entries may have changed the group while the copies were made.
+        let copied = old
+            .members
+            .iter()
+            .filter(|member| !matches!(member.state, MemberState::Evictable(_)));
+        let is_copy =
+            |(member, copy): (&Member, &ArchivedEpoch)| member.epoch == copy.epoch() && member.matches(copy);
+        let are_right = copied.clone().count() == copies.len()
+            && copied.zip(&copies).all(is_copy)
+            && status::read(&self.ledger).check_leaves(&copies).is_ok();
+        if !are_right {
+            return false;
+        }
+
+        let Ok(Some(evictable)) = self.scan_evictable(&old).await else {
+            return false;
+        };
+        let replaced = self.replace_group(&old, evictable, copies).await;
+
+        // Epochs that have changed meanwhile are left to the archiver.
+        self.due.notify_one();
+        replaced.unwrap_or(false)
+    }
+
+    /// The members that come from memory, with their leaves; `None` if a snapshot has archived them
+    /// meanwhile, and so dropped those.
+    async fn scan_evictable(&self, old: &OldGroup) -> io::Result<Option<Vec<ArchivedEpoch>>> {
+        let mut evictable = self.scan(evictable_members(old), PACE).await?;
+
+        let ledger = status::read(&self.ledger);
+        ledger.add_shared_leaves(&mut evictable);
+        Ok(ledger.still_has(old).then_some(evictable))
     }
 
     /// Takes the guard under the ledger's lock, while the ledger still refers to the files.
@@ -146,7 +201,21 @@ impl Archive {
         Ok(pieces)
     }
 
-    async fn replace_and_evict(&self, old: &OldGroup, pieces: Vec<Piece>, evictable: Vec<ArchivedEpoch>) {
+    /// Writes all members, and evicts the `evictable` ones. Returns `false` if a snapshot has brought other
+    /// files meanwhile.
+    async fn replace_group(
+        &self,
+        old: &OldGroup,
+        evictable: Vec<ArchivedEpoch>,
+        copies: Vec<ArchivedEpoch>,
+    ) -> io::Result<bool> {
+        let mut epochs = copies;
+        epochs.extend(evictable.iter().cloned());
+        epochs.sort_by_key(ArchivedEpoch::epoch);
+
+        let mut held = Vec::new();
+        let pieces = self.write_pieces(epochs.into(), &mut held).await?;
+
         let mut files_by_epoch = BTreeMap::new();
         for piece in &pieces {
             files_by_epoch.extend(piece.epochs.iter().map(|epoch| (*epoch, &piece.files)));
@@ -156,11 +225,14 @@ impl Archive {
             .map(|archived| files_by_epoch[&archived.epoch()].clone());
         let files = files.collect();
 
-        if raft::block_in_place(|| self.ledger.write().replace_group(old, pieces)) {
-            self.rewrites.fetch_add(1, Ordering::Relaxed);
-            let evicted = self.evict(evictable.into(), files).await;
-            tracing::debug!(epochs = old.members.len(), evicted, "wrote a group again");
+        if !raft::block_in_place(|| self.ledger.write().replace_group(old, pieces)) {
+            return Ok(false);
         }
+        self.rewrites.fetch_add(1, Ordering::Relaxed);
+
+        let evicted = self.evict(evictable.into(), files).await;
+        tracing::debug!(epochs = old.members.len(), evicted, "wrote a group again");
+        Ok(true)
     }
 }
 

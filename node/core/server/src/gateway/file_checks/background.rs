@@ -39,6 +39,7 @@ impl Gateway {
             _ = stopping.wait_for(|stopping| *stopping) => {}
             () = passes => {}
             () = self.snapshot_after_losses() => {}
+            () = Box::pin(self.replace_lost_groups()) => {}
         }
     }
 

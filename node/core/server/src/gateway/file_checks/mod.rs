@@ -2,5 +2,6 @@
 
 mod background;
 mod needed_files;
+mod replaced_files;
 
 pub(super) use needed_files::IntactFiles;

@@ -57,6 +57,7 @@ fn request(request: Request) -> Label {
         Request::Status => "status",
         Request::CheckFiles(_) => "check of archive files",
         Request::UsesFiles(_) => "files of archived epochs",
+        Request::EpochFiles(_) => "content of an epoch's files",
     };
     Label::new(MessageKind::Query, subject)
 }
@@ -101,6 +102,7 @@ fn response(response: Response) -> Label {
         | Response::SeenVersion(_)
         | Response::LostFile(_)
         | Response::UsesFiles(_)
+        | Response::EpochFiles(_)
         | Response::Status(_) => "ok",
     };
     Label::new(MessageKind::Answer, detail)

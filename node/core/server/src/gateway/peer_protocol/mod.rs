@@ -59,6 +59,9 @@ pub(crate) enum Request {
     /// Asks any voter whether it has archived each of these epochs in exactly these files. Release 0.12.0
     /// answers `Malformed`.
     UsesFiles(Vec<(u64, Vec<raft::Attachment>)>),
+    /// Asks any voter for the content of the files that have this epoch. It answers `Busy` if it can't send
+    /// them, and release 0.12.0 answers `Malformed`.
+    EpochFiles(u64),
 }
 
 impl Request {
@@ -132,6 +135,8 @@ pub(crate) enum Response {
     LostFile(Option<String>),
     /// The answer to [`Request::UsesFiles`].
     UsesFiles(bool),
+    /// The answer to [`Request::EpochFiles`].
+    EpochFiles(Vec<Bytes>),
 }
 
 const VERSION: u8 = 1;
