@@ -58,6 +58,7 @@ mod peer_service;
 mod read_barrier;
 mod resealer;
 pub(crate) mod seal_waves;
+mod sent_files;
 mod submission;
 mod timestamp;
 mod visible_index;

@@ -2,10 +2,12 @@
 //!
 //! [`Health`] stands beside the [gateway](crate::gateway), which doesn't know it. It asks the node's parts
 //! whenever a [report] is wanted, and keeps only what monitors tell it. It has two monitors of its own,
-//! for the [link with the leader](link_monitor) and for [the stored files](storage_check).
+//! for the [link with the leader](link_monitor) and for [the stored files](storage_check), which also
+//! [replaces lost ones](replaced_files).
 
 mod dial_out;
 mod link_monitor;
+mod replaced_files;
 mod report;
 mod storage_check;
 
