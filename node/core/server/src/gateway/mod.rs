@@ -95,12 +95,16 @@ pub(crate) use read_barrier::start_barrier;
 use crate::archive::Archive;
 use crate::backend::waiters::{Slot, Waiters};
 use crate::base::seams::Entropy;
+use crate::keys::last_signed::SignedRange;
 use crate::limits::rate::RateLimiter;
 use crate::limits::refusal_counts::RefusalCounts;
 use crate::runtime::alarm::Alarms;
 use crate::runtime::feed::Backlog;
 use crate::runtime::status::{self, StatusCell};
 use crate::runtime::supervisor::Supervisor;
+
+/// The maximum time that a request waits for this node to sign a block.
+const SIGNATURE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The deadlines of the requests in one envelope. They differ only if the [`coalescer`] has merged several.
 #[derive(Clone, Copy, Debug)]
@@ -167,6 +171,8 @@ pub(crate) struct Inner {
     pub(crate) entropy: Arc<dyn Entropy>,
     pub(crate) disk_watchdog: DiskWatchdog,
     pub(crate) alarms: Alarms,
+    /// The blocks that this node computed and signed.
+    pub(crate) signed: watch::Receiver<Option<SignedRange>>,
     /// The entries that are applied but not yet processed by the actors.
     pub(crate) backlog: Arc<Backlog>,
     /// See [`NodeStatus::ready_at`](crate::backend::NodeStatus::ready_at).
@@ -199,6 +205,18 @@ impl Gateway {
         status.leader == Some(status.id) && self.inner.alarms.list().is_empty()
     }
 
+    /// Waits until this node has signed the block of entry `index` or a later one, has an alarm, or time is up.
+    pub(crate) async fn await_signature(&self, index: u64) {
+        let mut signed = self.inner.signed.clone();
+        let mut alarmed = self.inner.alarms.watch();
+        tokio::select! {
+            biased;
+            _ = alarmed.wait_for(|raised| *raised) => {}
+            _ = signed.wait_for(|own| own.is_some_and(|own| own.last() >= index)) => {}
+            () = tokio::time::sleep(SIGNATURE_TIMEOUT) => {}
+        }
+    }
+
     /// How often each key's requests were refused.
     pub(crate) fn refusal_counts(&self) -> &RefusalCounts {
         &self.inner.refusal_counts
@@ -217,7 +235,7 @@ impl Gateway {
         if self.inner.disk_watchdog.is_hung() {
             return Err(RequestError::DiskHung);
         }
-        if let Some(file) = self.awaited_file() {
+        if let Some(file) = self.inner.replica.awaited_file() {
             let what =
                 "damaged or missing, and this node can't apply the next log entry without it".to_owned();
             return Err(RequestError::FileLost { file, what });

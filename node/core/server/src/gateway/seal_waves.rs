@@ -182,7 +182,7 @@ impl Gateway {
         // The ledger seals faster than the actors recompute, and a node refuses new values while its actors
         // lag far behind.
         if let Some(index) = receipts.iter().rev().find_map(block_of) {
-            self.signed(index).await;
+            self.await_signature(index).await;
         }
 
         let mut outcomes = BTreeMap::new();

@@ -10,23 +10,13 @@ use tokio::time::Instant;
 use super::NodeBackend;
 use crate::backend::{Reads as _, Signing};
 
-/// The maximum time that a client waits for this node to sign a block.
-const SIGNATURE_TIMEOUT: Duration = Duration::from_secs(1);
-
 /// The maximum time that a proof request waits for the other nodes' signatures.
 const CERTIFICATE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Signing for NodeBackend {
     fn signed(&self, index: u64) -> BoxFuture<'_, bool> {
         Box::pin(async move {
-            let mut signed = self.inner.signed.clone();
-            let mut alarmed = self.gateway().alarms().watch();
-            tokio::select! {
-                biased;
-                _ = alarmed.wait_for(|raised| *raised) => {}
-                _ = signed.wait_for(|own| own.is_some_and(|own| own.last() >= index)) => {}
-                () = tokio::time::sleep(SIGNATURE_TIMEOUT) => {}
-            }
+            self.gateway().await_signature(index).await;
             self.has_signed(index)
         })
     }

@@ -47,7 +47,7 @@ pub(super) async fn start(
 
     let (signed_sender, signed) = watch::channel(None);
     let majority = MajorityMonitor::new(replication.replica.timing());
-    let gateway = new_gateway(setup, state, &replication, majority.clone());
+    let gateway = new_gateway(setup, state, &replication, majority.clone(), signed.clone());
     let health = new_health(setup, state, &gateway, majority);
     let backend = new_backend(setup, state, &replication, &gateway, &health, signed);
     // This can't fail, because each peer service is started only once.
@@ -151,6 +151,7 @@ fn new_gateway(
     state: &SharedState,
     replication: &Replication,
     majority: MajorityMonitor,
+    signed: watch::Receiver<Option<SignedRange>>,
 ) -> Gateway {
     let NodeConfig {
         cluster,
@@ -193,6 +194,7 @@ fn new_gateway(
         entropy: Arc::clone(&setup.seams.entropy),
         disk_watchdog: state.disk_watchdog.clone(),
         alarms: state.alarms.clone(),
+        signed,
         backlog: Arc::clone(&state.backlog),
         ready_at: state.ready_at.clone(),
         refusal_counts: RefusalCounts::default(),

@@ -40,7 +40,7 @@ use config::Cluster;
 use ed25519_dalek::{Signer, SigningKey};
 use ledger::log::block::Attestation;
 use ledger::{
-    Action, Body as EntryBody, Entry, Envelope, Epoch, Genesis, Ledger, NodeId, Nonce, PublicKey, Signature,
+    Action, Body as EntryBody, Entry, Envelope, Genesis, Ledger, NodeId, Nonce, PublicKey, Signature,
     Timestamp,
 };
 use parking_lot::{Mutex, RwLock};
@@ -48,7 +48,7 @@ use serde_json::{Value, json};
 use tower::ServiceExt;
 
 use crate::archive::ArchiveStatus;
-use crate::backend::{BareLedger, HealthReport, NodeStatus, Reads as _, Receipt, RequestError, Writes as _};
+use crate::backend::{BareLedger, HealthReport, NodeStatus, Receipt, RequestError};
 use crate::runtime::admin_command::{self, AdminCommand, AdminTask};
 use crate::runtime::events::{Events, NodeEvent};
 

@@ -358,7 +358,7 @@ async fn a_leadership_transfer_to_a_stopped_node_is_not_reported_as_done() {
         within("a start", first.wait_ready())
             .await
             .expect("the node runs");
-        let leader = first.status().leader.expect("it answered");
+        let leader = first.replica().status().leader.expect("it answered");
         let follower = nodes.remove(usize::from(leader == 1));
         let to = follower.backend().health().status().node;
         stop([follower]).await;
