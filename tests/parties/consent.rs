@@ -123,7 +123,7 @@ fn oldest_statements(party: &Party) -> Option<PathBuf> {
 
 #[test]
 #[ignore = "long: run by `.ci/run`"]
-fn gate_the_last_approval_of_a_correction_waits_for_a_day_that_all_nodes_have_lost() {
+fn gate_the_last_approval_of_a_correction_stops_no_node_if_all_have_lost_its_day() {
     // 2021-01-01 00:00 UTC.
     const FIRST: u64 = 1_788_288;
     let parties = trading_with("[archive]\nafter_epochs = 8\ncorrectable_seals = 0\n");
@@ -142,22 +142,28 @@ fn gate_the_last_approval_of_a_correction_waits_for_a_day_that_all_nodes_have_lo
             settlements: epochs.map(value).collect(),
         }
     };
-    let is_pending = |party: &Party, action: &Action| submit(party, action).ok()["pending"].is_string();
+    let ask_for_consent = |action: &Action| {
+        let asked = submit(grid, action).ok();
+        let action = serde_json::from_value(asked["pending"].clone()).expect("a digest");
+        Action::Cosign { action }
+    };
 
-    // Each party signs the whole action, so the last signature books the values.
+    // Values are booked when their author sends them again with all approvals.
     let history = settle(FIRST..FIRST + 25, "meter");
-    assert_eq!(
-        [grid, coop, factory].map(|party| is_pending(party, &history)),
-        [true, true, false]
-    );
-    let correction = settle(FIRST..FIRST + 1, "late");
+    let approve = ask_for_consent(&history);
+    submit(coop, &approve).ok();
+    submit(factory, &approve).ok();
+    assert!(submit(grid, &history).ok()["pending"].is_null());
+
     let copies = parties
         .all
         .each_ref()
         .map(|party| eventually("an archived day", SOON, || oldest_statements(party)));
-    assert!(is_pending(grid, &correction) && is_pending(coop, &correction));
+    let correction = settle(FIRST..FIRST + 1, "late");
+    let approve = ask_for_consent(&correction);
+    submit(coop, &approve).ok();
 
-    // The signatures have loaded the epoch, and it must leave the memory again.
+    // The request has loaded the epoch, and it must leave the memory again.
     eventually("the day is back in the archive", SOON, || {
         let is_archived = |party: &Party| {
             let request = Request::get(&party.api, "/metrics");
@@ -172,8 +178,9 @@ fn gate_the_last_approval_of_a_correction_waits_for_a_day_that_all_nodes_have_lo
         fs::write(copy, vec![0; intact.len()]).expect("written");
     }
 
+    submit(factory, &approve).ok();
     let refused = eventually("the file is named", SOON, || {
-        let response = submit(factory, &correction);
+        let response = submit(grid, &correction);
         assert_ne!(response.status, 200, "{}", response.body);
         response.body["error"]["file"].as_str().map(str::to_owned)
     });
@@ -184,7 +191,7 @@ fn gate_the_last_approval_of_a_correction_waits_for_a_day_that_all_nodes_have_lo
 
     fs::write(&copies[0], intact).expect("written");
     let booked = eventually("the refusal ends", SOON, || {
-        Some(submit(factory, &correction)).filter(Response::is_ok)
+        Some(submit(grid, &correction)).filter(Response::is_ok)
     });
     assert!(booked.body["pending"].is_null(), "{}", booked.body);
     let of_plant = json!({"assetId": "factory/plant", "epoch": FIRST});

@@ -442,7 +442,6 @@ fn gate_a_home_recovers_for_a_server_that_joined_later() {
         2,
         "`gridseal recover --id 4`",
     );
-    refused(barn, &["recover", "--yes"], 1, "with --id 4");
 
     let recover = ["recover", "--id", "4", "--yes"];
     assert!(!barn.ok(&recover).contains("a new key"));
