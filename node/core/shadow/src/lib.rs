@@ -29,7 +29,6 @@ mod hashing;
 mod markets;
 pub mod mismatch;
 mod omission;
-mod packing;
 mod preparation;
 mod readings;
 mod rules_1;

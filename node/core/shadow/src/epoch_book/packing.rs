@@ -8,9 +8,9 @@ use ledger::crypto::merkle::Frontier;
 use ledger::model::balance::{Balance, Flow};
 use serde::{Deserialize, Serialize};
 
+use super::{EpochBook, Hashes, SealedPart};
 use crate::account::{Account, Accounts, Posting};
 use crate::asset_numbers::AssetNum;
-use crate::epoch_book::{EpochBook, Hashes, SealedPart};
 use crate::rules_version::Rules;
 
 /// The approximate packed size of an asset with a meter and a contract, in bytes.

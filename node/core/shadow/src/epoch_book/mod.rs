@@ -2,7 +2,9 @@
 //!
 //! A statement is stored once and hashed when it is sealed, or on arrival in a very long journal. The sealed
 //! part keeps only a balance, a Merkle frontier and, under rules 2, the accounts. A completely sealed book
-//! can be [packed](super::packing).
+//! can be [packed](packing).
+
+mod packing;
 
 use std::collections::{BTreeMap, BTreeSet};
 
