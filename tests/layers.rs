@@ -46,6 +46,7 @@ fn no_crate_depends_on_the_libraries_of_a_higher_layer() {
         ("gridseal-books", [SERVER_ONLY, NETWORKING, &["clap"]].concat()),
         ("gridseal-import", [SERVER_ONLY, NETWORKING, &["clap"]].concat()),
         ("gridseal-config", vec!["gridseal-server", "clap"]),
+        ("gridseal-shadow", vec!["gridseal-server"]),
         ("gridseal-server", vec!["gridseal-terminal", "clap"]),
         ("gridseal-protocol", SERVER_ONLY.to_vec()),
         ("gridseal-client", SERVER_ONLY.to_vec()),

@@ -3,7 +3,6 @@
 use checkers::Checker;
 use checkers::storage::failstop;
 use checkers::wal::DiskView;
-use server::node_backend::NodeBackend;
 
 use super::Observer;
 use crate::env::world::World;

@@ -156,8 +156,6 @@ pub(crate) struct Inner {
     pub(crate) is_private: bool,
     /// Tracks when this node was last known to be up to date.
     pub(crate) freshness: Freshness,
-    /// Tracks whether a majority responds to this node.
-    pub(crate) majority: MajorityMonitor,
     pub(crate) supervisor: Supervisor,
     /// The requests that wait on this node for an outcome.
     pub(crate) waiters: Arc<Waiters>,

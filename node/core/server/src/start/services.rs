@@ -185,11 +185,10 @@ fn new_gateway(
         readers: gateway::start_barrier(
             &state.supervisor,
             replica.clone(),
-            majority.clone(),
+            majority,
             Arc::clone(&peers.prober),
             request_timeout,
         ),
-        majority,
         supervisor: state.supervisor.clone(),
         entropy: Arc::clone(&setup.seams.entropy),
         disk_watchdog: state.disk_watchdog.clone(),

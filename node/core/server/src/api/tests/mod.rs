@@ -48,7 +48,7 @@ use serde_json::{Value, json};
 use tower::ServiceExt;
 
 use crate::archive::ArchiveStatus;
-use crate::backend::{BareLedger, HealthReport, NodeStatus, Receipt, RequestError};
+use crate::backend::{BareLedger, HealthReport, NodeStatus, Receipt, RequestError, Writes as _};
 use crate::runtime::admin_command::{self, AdminCommand, AdminTask};
 use crate::runtime::events::{Events, NodeEvent};
 
