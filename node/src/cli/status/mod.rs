@@ -513,7 +513,7 @@ fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
     }
     for report in reports {
         match &report.status {
-            Ok(status) if status.removed || status.disk_hung => {}
+            Ok(status) if status.removed || status.disk_hung || status.awaited_file.is_some() => {}
             Ok(status) if !problems.is_empty() && unknown_keys::explain(status, &statuses(reports)) => {}
             Err(silence) => return Err(Failure::Unavailable(silence.clone())),
             Ok(status) if !status.majority => {

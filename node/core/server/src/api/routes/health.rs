@@ -28,7 +28,12 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
     }
 
     let mut missing = Vec::new();
-    if let Some(link) = health.broken_link {
+    if let Some(file) = &health.awaited_file {
+        // A leader that waits can't advance the ledger's time, and so seems to have no majority.
+        missing.push(format!(
+            "the next log entry needs archive/{file}, which no node has supplied"
+        ));
+    } else if let Some(link) = health.broken_link {
         missing.push(broken_link(status.node, link.leader, link.outbound, link.inbound));
     } else if status.current_leader().is_none() {
         missing.push(match status.silent_for {
@@ -56,11 +61,6 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
         Some(_) => {}
     }
 
-    if let Some(file) = &health.awaited_file {
-        missing.push(format!(
-            "the next log entry needs archive/{file}, which no node has supplied"
-        ));
-    }
     missing.extend(status.alarms.iter().map(|alarm| format!("alarm: {alarm}")));
     missing
 }
