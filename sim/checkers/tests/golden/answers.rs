@@ -11,13 +11,13 @@ use checkers::history::{History, Query, Shown};
 use checkers::oracle::book::Book;
 use checkers::oracle::comparison::Payload;
 use config::Cluster as Config;
-use ledger::{Action, Envelope, Epoch, Ledger, Nonce, PublicKey, Signature};
+use ledger::Action;
 use parking_lot::RwLock;
 use serde_json::{Map, Value, json};
 use server::backend::BareLedger;
 use tower::ServiceExt as _;
 
-use super::common::{Cluster, node_key, public, script};
+use super::common::{Cluster, node_key, script};
 use super::log::Compared;
 
 /// EAF's reference lesson, extended by a price, a corrected late value, an audit rule, and a contract that
