@@ -75,6 +75,7 @@ pub(super) fn row(address: &str, status: &Status, causes: &Causes) -> Vec<String
     let role = match status.leader {
         _ if status.removed => "removed",
         _ if status.disk_hung => "disk hung",
+        _ if status.awaited_file.is_some() => "lacks a file",
         None => "no leader",
         Some(_) if status.leads() => "leader",
         Some(_) => "follower",

@@ -635,7 +635,7 @@ impl Report {
             alarms.collect()
         } else {
             match links::apart_from_leader(status, all, causes) {
-                Some(why) if !status.is_ready() && !status.disk_hung => {
+                Some(why) if !status.is_ready() && !status.disk_hung && status.awaited_file.is_none() => {
                     [why].into_iter().chain(alarms).collect()
                 }
                 _ => status.missing.clone(),
