@@ -114,9 +114,11 @@ use endpoint::{Endpoint, SendError};
 use long_read::LongRead;
 use simulator::Simulator;
 
-/// The types of `gridseal-protocol` that calls take and return.
+/// The documented parts of `gridseal-protocol`, such as the types that calls take and return.
 pub mod protocol {
-    pub use ::protocol::{Call, ErrorBody, ErrorDetail, request, response, stream};
+    pub use ::protocol::{
+        Call, ErrorBody, ErrorDetail, error, id_text, request, response, schema, spec, stream,
+    };
 }
 
 /// How long to wait for the next bytes of a response. Longer than the node's own deadline, so that its 504
