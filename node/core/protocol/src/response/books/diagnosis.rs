@@ -1,5 +1,6 @@
 //! Why an asset's PPAs may have delivered another amount than its owner expects.
 
+use causes::{Command, Message};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -32,18 +33,24 @@ pub struct Cause {
     pub warning: bool,
     /// The cause in words, with any remedy.
     pub message: String,
+    /// The commands in `message`, each as its arguments after `gridseal`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<Vec<String>>")]
+    pub mentions: Vec<Command>,
 }
 
 impl Cause {
-    pub fn warning(code: &str, message: String) -> Cause {
+    pub fn warning(code: &str, message: impl Into<Message>) -> Cause {
+        let Message { text, mentions } = message.into();
         Cause {
             code: code.to_owned(),
             warning: true,
-            message,
+            message: text,
+            mentions,
         }
     }
 
-    pub fn note(code: &str, message: String) -> Cause {
+    pub fn note(code: &str, message: impl Into<Message>) -> Cause {
         Cause {
             warning: false,
             ..Cause::warning(code, message)

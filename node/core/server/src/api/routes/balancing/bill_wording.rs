@@ -1,7 +1,7 @@
 //! Puts a diagnosis into words and remedies for one reader. The node does that, so that the command, the web
 //! page and other clients say the same.
 
-use causes::{Command, Remedy, Report, message};
+use causes::{Command, Message, Remedy, Report, message};
 use formatting::{counted, decimal};
 use ledger::base::units::EPOCHS;
 use ledger::{AssetId, ContractId, Ledger, Role};
@@ -68,7 +68,7 @@ impl<'a> Wording<'a> {
     pub(super) fn by_ppa(&self) -> Vec<(&'a ContractId, Listed)> {
         let mut all = Vec::new();
         for (cause, found) in self.diagnosis.causes(self) {
-            let message = self.report(&cause, found).in_one_line().text;
+            let message = self.report(&cause, found).in_one_line();
             all.extend(listed(&found.finding, cause.kind, message).map(|listed| (found, listed)));
         }
         for (estimate, found) in self.diagnosis.estimates(self) {
@@ -388,7 +388,7 @@ fn successor(action: &str, reranking: &Reranking) -> Command {
 }
 
 /// A cause under the code that `balancing.diagnosis` has for it; `None` if that lists no such cause.
-fn listed(finding: &Finding, kind: Kind, message: String) -> Option<Listed> {
+fn listed(finding: &Finding, kind: Kind, message: Message) -> Option<Listed> {
     let code = match kind {
         Kind::MissingValues => "missing_values",
         Kind::ClearedValues => "cleared_values",

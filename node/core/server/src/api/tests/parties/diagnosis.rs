@@ -74,6 +74,7 @@ fn a_buyer_learns_that_a_rival_is_silent_but_not_who_and_nothing_of_a_stranger()
             "brook",
             r#"\"probe\", or a change of it, awaits"#,
             "values of other meters are missing,",
+            r#""mentions":[["ppa","list"],["pending"]]"#,
         ] {
             assert!(found.contains(part), "{found}");
         }
