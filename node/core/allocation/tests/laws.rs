@@ -16,7 +16,7 @@ fn energies(rules: Rules, terms: &Terms, values: &Values) -> Vec<i128> {
         .collect()
 }
 
-fn broken(rules: Rules, (terms, values): &(Terms, Values)) -> Vec<(u8, String)> {
+fn broken(rules: Rules, (terms, values): &(Terms, Values)) -> Vec<laws::Violation> {
     laws::check(
         &oracle::community(terms, values),
         &energies(rules, terms, values),
@@ -60,7 +60,10 @@ fn the_laws_hold_among_groups_and_their_members() {
 #[test]
 fn rules_2_break_all_laws_but_the_first() {
     let found = (0..2000).flat_map(|seed| broken(Rules::Two, &generate::market(seed)));
-    assert_eq!(BTreeSet::from_iter(found.map(|(law, _)| law)), [2, 3, 4].into());
+    assert_eq!(
+        BTreeSet::from_iter(found.map(|broken| broken.law)),
+        [2, 3, 4].into()
+    );
 }
 
 #[test]
@@ -69,7 +72,7 @@ fn delivering_every_cap_breaks_the_first_law() {
         let (terms, values) = generate::market(*seed);
         let caps: Vec<i128> = values.caps.iter().map(|cap| (*cap).into()).collect();
         let found = laws::check(&oracle::community(&terms, &values), &caps, |_| Vec::new());
-        found.iter().any(|(law, _)| *law == 1)
+        found.iter().any(|broken| broken.law == 1)
     };
     assert!((0..100).filter(oversells).count() > 50);
 }

@@ -374,27 +374,18 @@ impl Oracle {
                 .collect()
         };
 
+        let broken = laws::check(&self.community(epoch, &valid), &booked, allocate);
         let mut violations = Vec::new();
-        for (law, what) in laws::check(&self.community(epoch, &valid), &booked, allocate) {
-            let what = self.with_id(&what, &valid).unwrap_or(what);
-            violations.push(format!("epoch {epoch} breaks law {law}: {what}"));
+        for laws::Violation { law, subject, what } in broken {
+            let subject = match subject {
+                laws::Subject::Asset(index) => format!("asset {}", Vec::from_iter(&self.assets)[index]),
+                laws::Subject::Contract(index) => format!("contract {}", valid[index].terms.id),
+            };
+            violations.push(format!("epoch {epoch} breaks law {law}: {subject} {what}"));
         }
 
         self.law_checks += booked.len() as u64;
         self.law_violations.extend(violations);
-    }
-
-    /// A law's message begins with `asset` or `contract` and its index. Replaces that index by the id.
-    fn with_id(&self, message: &str, valid: &[&Contract]) -> Option<String> {
-        let (kind, rest) = message.split_once(' ')?;
-        let (index, rest) = rest.split_once(' ')?;
-        let index: usize = index.parse().ok()?;
-
-        let id = match kind {
-            "asset" => self.assets.iter().nth(index)?,
-            _ => &valid.get(index)?.terms.id,
-        };
-        Some(format!("{kind} {id} {rest}"))
     }
 
     /// Builds the allocation's input for an epoch.

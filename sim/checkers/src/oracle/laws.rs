@@ -7,7 +7,7 @@
 
 use super::allocation::{Community, Contract, Delivery};
 
-/// Returns the violations by these deliveries, each as the law's number and a description.
+/// Returns the violations by these deliveries.
 ///
 /// For law 4, `allocate` is given the community without the non-firm contracts of the worst priority, and
 /// returns its deliveries.
@@ -15,7 +15,7 @@ pub fn check(
     community: &Community,
     energy: &[i128],
     allocate: impl FnOnce(&Community) -> Vec<i128>,
-) -> Vec<(u8, String)> {
+) -> Vec<Violation> {
     let deliveries = Deliveries { community, energy };
     let mut violations = Vec::new();
 
@@ -39,9 +39,25 @@ pub fn check(
     violations
 }
 
-/// A law's number, and how it is broken. The description begins with `asset` or `contract` and that one's
-/// index.
-type Violation = (u8, String);
+/// A broken law.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Violation {
+    /// The law's number.
+    pub law: u8,
+    /// What breaks it.
+    pub subject: Subject,
+    /// What the subject does, as the rest of a sentence.
+    pub what: String,
+}
+
+/// An asset or a contract, by its index in the community.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Subject {
+    /// A party.
+    Asset(usize),
+    /// A contract.
+    Contract(usize),
+}
 
 fn seller(c: &Contract) -> usize {
     if c.sells { c.owner } else { c.partner }
@@ -73,7 +89,11 @@ impl Deliveries<'_> {
     /// Law 1: a party that sells through a contract that isn't firm doesn't end with a deficit.
     fn oversold(&self, party: usize, end: i128) -> Option<Violation> {
         if end < 0 && self.sum(|c| seller(c) == party && !is_firm(c)) > 0 {
-            return Some((1, format!("asset {party} sells, and ends with {end} Wh")));
+            return Some(Violation {
+                law: 1,
+                subject: Subject::Asset(party),
+                what: format!("sells, and ends with {end} Wh"),
+            });
         }
         None
     }
@@ -85,7 +105,11 @@ impl Deliveries<'_> {
         let need = (self.sold(party) - net - firm_purchases).max(0);
 
         if by_need > need {
-            return Some((2, format!("asset {party} buys {by_need} Wh, but needs {need}")));
+            return Some(Violation {
+                law: 2,
+                subject: Subject::Asset(party),
+                what: format!("buys {by_need} Wh, but needs {need}"),
+            });
         }
         None
     }
@@ -107,10 +131,11 @@ impl Deliveries<'_> {
             .min(delivered + surplus.min(deficit));
 
         if possible > delivered && possible >= c.load_min {
-            return Some((
-                3,
-                format!("contract {number} delivers {delivered} Wh of a possible {possible}"),
-            ));
+            return Some(Violation {
+                law: 3,
+                subject: Subject::Contract(number),
+                what: format!("delivers {delivered} Wh of a possible {possible}"),
+            });
         }
         None
     }
@@ -131,10 +156,11 @@ impl Deliveries<'_> {
         for (number, possible) in kept.into_iter().zip(without_worst) {
             if possible > self.energy[number] {
                 let lost = possible - self.energy[number];
-                violations.push((
-                    4,
-                    format!("contract {number} loses {lost} Wh to a worse priority"),
-                ));
+                violations.push(Violation {
+                    law: 4,
+                    subject: Subject::Contract(number),
+                    what: format!("loses {lost} Wh to a worse priority"),
+                });
             }
         }
         violations
