@@ -25,6 +25,18 @@ fn a_seals_proof_links_a_new_key_to_the_genesis_and_nothing_else_does() {
     // The only voter can't endorse its own new key.
     let remedy = ["not on your list", "member endorse", "keys voters"];
     assert_says(check(&[&proof(2)]), 1, &remedy);
+    // Only the terminal gets this machine's path to the program.
+    let uninstalled = |options: &[&str]| {
+        let mut command = crate::common::program();
+        command.env("PATH", "").current_dir(cluster.path(""));
+        command
+            .args(["verify", "proofs.json", "--genesis", "data/genesis.json"])
+            .args(options);
+        crate::common::Output::from(command.output().expect("the binary runs"))
+    };
+    assert_says(uninstalled(&[]), 1, &["/gridseal member endorse`"]);
+    let report = uninstalled(&["--json"]).stdout;
+    assert!(report.contains("`gridseal member endorse`"), "{report}");
 
     assert_says(admin(&cluster, &["member", "endorse"]), 0, &[]);
     let (old, new) = (proof(1), proof(2));

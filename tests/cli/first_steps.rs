@@ -5,7 +5,7 @@ use local_cluster::{NodeAddresses, cluster_file};
 use serde_json::json;
 
 use super::up::UpDirectory;
-use crate::common::{Output, Plan, gridseal};
+use crate::common::{Output, Plan, gridseal, program};
 
 #[test]
 fn call_takes_units_and_notes_lost_fractions_and_uncovered_epochs() {
@@ -101,6 +101,19 @@ fn a_write_with_an_idempotency_key_needs_a_fixed_epoch() {
     assert_eq!(run(&fixed).stdout, booked);
     let Output { code, stderr, .. } = run("call contract.list epoch=last --idempotency-key once");
     assert_eq!(code, 0, "{stderr}");
+}
+
+#[test]
+fn the_description_of_an_action_calls_the_program_by_its_path() {
+    let mut uninstalled = program();
+    uninstalled
+        .env("PATH", "")
+        .args(["call", "market.clearing", "--help"]);
+    let help = Output::from(uninstalled.output().expect("the binary runs")).stdout;
+    assert!(
+        help.contains("/gridseal") && !help.contains("`gridseal"),
+        "{help}"
+    );
 }
 
 #[test]

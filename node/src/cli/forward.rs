@@ -14,7 +14,7 @@ use terminal::causes;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
-use super::printed_commands;
+use super::printed_commands::Plain;
 use super::support::client::Connection;
 
 /// Records the readings of a site's meters from MQTT, and books their totals whenever the cluster can be
@@ -102,6 +102,10 @@ impl Forward {
 
         refusals::needs(Role::Metering, None);
         let client = self.connection.client(Duration::from_secs(self.timeout))?;
-        Ok(printed_commands::plainly(forward::run(&config, &client, stop)).await?)
+        let outcome = {
+            let _plain = Plain::begin();
+            forward::run(&config, &client, stop).await
+        };
+        Ok(outcome?)
     }
 }

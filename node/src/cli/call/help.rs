@@ -9,10 +9,12 @@ use protocol::request;
 use protocol::spec::Param;
 use serde_json::Value;
 
+use crate::cli::printed_commands::with_program_path;
+
 /// The help of an action, or the error for an unknown one.
 pub(super) fn of(action: &str) -> Result<String, String> {
     let spec = request::find(action).ok_or_else(|| unknown(action))?;
-    let mut parts = vec![spec.about.to_owned()];
+    let mut parts = vec![with_program_path(spec.about)];
     let call = Command::new("call").operand(action);
     parts.push(match (spec.body.is_list(), spec.params.is_empty()) {
         (true, _) => format!(
@@ -86,10 +88,11 @@ fn row(param: &Param) -> String {
         _ => "=VALUE".to_owned(),
     };
     let usage = format!("{}{value}", param.name);
+    let about = with_program_path(param.about);
     if usage.len() <= WIDTH {
-        format!("  {usage:WIDTH$}  {}", param.about)
+        format!("  {usage:WIDTH$}  {about}")
     } else {
-        format!("  {usage}\n  {:WIDTH$}  {}", "", param.about)
+        format!("  {usage}\n  {:WIDTH$}  {about}", "")
     }
 }
 

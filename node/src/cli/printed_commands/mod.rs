@@ -33,13 +33,21 @@ pub(super) fn as_called(command: &Command) -> String {
     connection::remembered().complete(command).line(&program::PATH)
 }
 
-/// Runs a service, and completes no command meanwhile. Its messages go to a log, whose readers have another key
-/// and connection than the service.
-pub(super) async fn plainly<T>(service: impl Future<Output = T>) -> T {
-    IS_PLAIN.store(true, Ordering::Relaxed);
-    let outcome = service.await;
-    IS_PLAIN.store(false, Ordering::Relaxed);
-    outcome
+/// No command is completed while this exists. It is for messages that go to a log or a report, whose readers
+/// have another path, key and connection than this process.
+pub(super) struct Plain(());
+
+impl Plain {
+    pub(super) fn begin() -> Plain {
+        IS_PLAIN.store(true, Ordering::Relaxed);
+        Plain(())
+    }
+}
+
+impl Drop for Plain {
+    fn drop(&mut self) {
+        IS_PLAIN.store(false, Ordering::Relaxed);
+    }
 }
 
 #[cfg(test)]

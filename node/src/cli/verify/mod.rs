@@ -19,6 +19,7 @@ use proofs::jwks;
 use serde_json::json;
 use terminal::{causes, outln, text};
 
+use super::printed_commands::Plain;
 use super::support::client;
 use super::support::input_limit::LimitOption;
 use super::support::seal_check::{check_seal, trust_genesis};
@@ -94,6 +95,7 @@ pub(super) struct Verify {
 
 impl Verify {
     pub(super) fn run(self) -> Result<(), Failure> {
+        let _plain = self.json.then(Plain::begin);
         let folder = self.file.iter().find(|file| file.is_dir());
         self.check_usage(folder)?;
         let trusted = self.trusted_keys()?;

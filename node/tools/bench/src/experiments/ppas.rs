@@ -203,11 +203,12 @@ async fn measure(
     let cpu_s = cluster.cpu_s()?.iter().sum::<f64>() - cpu_before;
 
     let output: Value = serde_json::from_slice(output.as_bytes())
-        .map_err(|error| Failure::Broken(format!("`gridseal {line}` printed no JSON: {error}")))?;
+        .map_err(|error| Failure::Broken(format!("{} printed no JSON: {error}", named(line))))?;
     for (field, value) in expected {
         if output[field] != *value {
             return Err(Failure::Broken(format!(
-                "`gridseal {line}` reported {} as `{field}`; expected {value}",
+                "{} reported {} as `{field}`; expected {value}",
+                named(line),
                 output[field]
             )));
         }
@@ -223,5 +224,10 @@ async fn measure(
 async fn gridseal(setup: &Setup, cluster: &Cluster, line: &str) -> Result<String, Failure> {
     let mut command = Command::new(&setup.program);
     command.args(line.split(' ')).current_dir(cluster.path(""));
-    output_of(command, &format!("`gridseal {line}`")).await
+    output_of(command, &named(line)).await
+}
+
+/// A command as an error names it.
+fn named(line: &str) -> String {
+    format!("`{}`", causes::Command::new(line).printed())
 }

@@ -9,7 +9,7 @@ mod trader;
 
 use std::time::Duration;
 
-use causes::Failure;
+use causes::{Command, Failure};
 use gridseal_client::Client;
 use local_cluster::LiveSwitch;
 use server::fault_injection::{LiveCommand, LiveState};
@@ -131,19 +131,25 @@ impl<'a> Live<'a> {
     }
 
     fn refuse(&self, why: &Failure) -> String {
-        let message = format!("Live trading is not available: {why}. {REMEDY}");
-        self.switch.end(LiveState::Unavailable, &message);
-        message
+        let finding = format!("Live trading is not available: {why}. {ADVICE}");
+        self.switch
+            .end(LiveState::Unavailable, &format!("{finding}: {}", remedy()));
+        format!("{finding}: {}", remedy().printed())
     }
 
     fn finish(&self) -> String {
         let epochs = self.plan.live.end - self.plan.live.start;
         let message = format!(
-            "Live trading has stopped at its limit of {epochs} epochs, which keeps the data directory small. {REMEDY}"
+            "Live trading has stopped at its limit of {epochs} epochs, which keeps the data directory small. {ADVICE}: {}",
+            remedy()
         );
         self.switch.end(LiveState::Finished, &message);
         message
     }
 }
 
-const REMEDY: &str = "To trade on a new cluster: gridseal up --live --data NEW_DIRECTORY";
+const ADVICE: &str = "To trade on a new cluster";
+
+fn remedy() -> Command {
+    Command::new("up --live --data NEW_DIRECTORY")
+}
