@@ -80,7 +80,7 @@ fn external_the_page_signs_in_and_lists_what_waits() {
         coop.submit(&operator, action).ok();
     }
     let (terms, priority, notice) = (offer(future), 1, 4);
-    factory
+    let proposed = factory
         .submit(
             &buyer,
             Action::ProposeContract {
@@ -109,7 +109,7 @@ fn external_the_page_signs_in_and_lists_what_waits() {
         },
         "envelopes": { "late": envelope(1, values("coop/roof", epoch, 765)), "revoke": envelope(2, Action::Revoke { grant }) },
         "contract": offer(future).id.as_str(),
-        "terms": offer(future).digest(notice),
+        "terms": proposed["terms"].as_str().expect("the name of the terms"),
         "digest": waiting.digest(),
     });
     let file = parties.dir.path().join("given.json");
