@@ -132,7 +132,7 @@ impl Approve {
             && let Ok(shown) = client.fetch(0, &request::contract::Get::new(contract)).await
             && let Some(proposal) = Proposal::read(&shown)
                 .ok()
-                .filter(|proposal| proposal.digest == *terms)
+                .filter(|proposal| proposal.is_named(terms))
         {
             say(&format!("  {}", proposal.in_words()));
         }
@@ -166,11 +166,11 @@ impl Approve {
             calendar,
         );
         say(&format!("  Terms: {}", proposal.digest));
-        let digest = proposal.digest.to_string();
+        let is_named = |text: &str| {
+            Digest::parse(&text.to_ascii_lowercase()).is_some_and(|name| proposal.is_named(&name))
+        };
         match &self.terms {
-            Some(expected) if !expected.eq_ignore_ascii_case(&digest) => {
-                refused(&format!("has other terms than {expected}"))
-            }
+            Some(expected) if !is_named(expected) => refused(&format!("has other terms than {expected}")),
             None if proposal.terms.id.as_str() != self.what => {
                 refused("is shown under another id; name it exactly, or pass --terms")
             }

@@ -35,6 +35,12 @@ impl Proposal {
         matching.ok_or_else(|| mismatch(&format!("the terms of contract {:?}", shown.fields.id)))
     }
 
+    /// Whether these terms have this alias or plain digest. The digest may have been shown before the cluster
+    /// adopted rules 6, or signed by a program that computes it.
+    pub(super) fn is_named(&self, name: &Digest) -> bool {
+        *name == self.digest || *name == self.terms.digest(self.offer.notice)
+    }
+
     /// The epochs that [`Self::in_words`] names.
     pub(super) fn epochs(&self) -> Vec<u64> {
         let ends = self.terms.valid_from.into_iter().chain(self.terms.valid_until);
@@ -133,6 +139,28 @@ mod tests {
                 assert!(read_proposal(&altered).is_none(), "{altered}");
             }
         }
+    }
+
+    #[test]
+    fn salted_terms_have_both_names_and_are_signed_by_their_alias() {
+        let vector = vector("ProposeContract");
+        let plain = vector["terms_digest"]
+            .as_str()
+            .and_then(Digest::parse)
+            .expect("a digest");
+        let salt = ledger::crypto::salt::Salt([7; 16]);
+        let alias = salt.alias(&plain);
+        let mut shown = vector["params"].clone();
+        shown["terms"] = json!(alias.to_string());
+        shown["salt"] = json!(salt);
+
+        let proposal = read_proposal(&shown).expect("it matches");
+        assert_eq!(proposal.digest, alias);
+        assert!(proposal.is_named(&alias) && proposal.is_named(&plain));
+        assert!(!proposal.is_named(&salt.alias(&alias)));
+
+        shown["price"] = json!(7);
+        assert!(read_proposal(&shown).is_none());
     }
 
     #[test]
