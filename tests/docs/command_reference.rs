@@ -12,10 +12,11 @@ use super::page::Page;
 const PROGRAMS: [&str; 2] = ["gridseal", "gridseal-sim"];
 
 /// What lies in the crates' folders without being part of a program.
-const NOT_PROGRAMS: [&str; 7] = [
+const NOT_PROGRAMS: [&str; 8] = [
     "benches",
     "build.rs",
     "examples",
+    "phrases",
     "target",
     "test-size",
     "tests",
