@@ -3,6 +3,8 @@
 
 use std::process::Command;
 
+use phrases::phrase;
+
 use crate::cli::up::UpDirectory;
 use crate::common::{Output, Plan, binary, gridseal, python};
 
@@ -46,7 +48,7 @@ fn external_a_newcomer_finds_the_lesson_and_breaks_five_nodes() {
 fn lesson(nodes: u64) {
     let place = UpDirectory::with_nodes(nodes);
     let mut up = place.start(&["--demo-epochs", "4"]);
-    up.until("Ctrl-C stops the nodes");
+    up.until(phrase!("Ctrl-C stops the nodes"));
     let (url, genesis) = (
         format!("http://{}", place.api(1)),
         place.path("data/genesis.json"),
@@ -69,7 +71,7 @@ fn external_a_newcomer_trades_and_sees_five_nodes_differ_and_agree() {
 fn trade(nodes: u64) {
     let place = UpDirectory::with_nodes(nodes);
     let mut up = place.start(&["--demo-epochs", "60"]);
-    up.until("Ctrl-C stops the nodes");
+    up.until(phrase!("Ctrl-C stops the nodes"));
     walk("browser_trade.py", &[&format!("http://{}", place.api(1))]);
 }
 
@@ -117,7 +119,7 @@ fn external_a_seller_reorders_its_ppas_and_downloads_an_invoice_that_verifies() 
 fn external_the_page_shows_the_market_and_what_a_cut_does_to_it() {
     let place = UpDirectory::new();
     let mut up = place.start(&["--market"]);
-    up.until("Ctrl-C stops the nodes");
+    up.until(phrase!("Ctrl-C stops the nodes"));
     walk("browser_market.py", &[&format!("http://{}", place.api(1))]);
 }
 
@@ -126,7 +128,7 @@ fn external_the_page_shows_the_market_and_what_a_cut_does_to_it() {
 fn live_trading_shows_a_cut_and_the_recovery() {
     let place = UpDirectory::new();
     let mut up = place.start(&["--demo-epochs", "60"]);
-    up.until("Ctrl-C stops the nodes");
+    up.until(phrase!("Ctrl-C stops the nodes"));
     walk("browser_live.py", &[&format!("http://{}", place.api(1))]);
 }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::common::cluster::SOON;
 use crate::common::{Cluster, Output, Plan, Stopwatch, eventually, gridseal};
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 /// A cluster with a sealed and certified epoch 1, the proof of one of its seals, and the trusted keys in a
@@ -63,7 +64,7 @@ fn a_proof_holds_and_every_alteration_of_it_is_found() {
     let Output { code, stdout, stderr } = verify(&cluster, &proof, &keys);
     assert_eq!(code, 0, "{stderr}");
     assert!(
-        stdout.starts_with("VALID: version 0 of the seal of house for epoch 1"),
+        stdout.says_first(phrase!("VALID: version 0 of the seal of house for epoch 1")),
         "{stdout}"
     );
     let genesis = format!("{}/genesis.json", cluster.data());
@@ -124,7 +125,7 @@ fn a_proof_holds_and_every_alteration_of_it_is_found() {
                 let first = proof["certificate"]["signatures"][0].clone();
                 proof["certificate"]["signatures"] = json!([first]);
             },
-            "are needed",
+            phrase!("are needed"),
         ),
         (
             "one signature twice",
@@ -140,7 +141,7 @@ fn a_proof_holds_and_every_alteration_of_it_is_found() {
                 let other = proof["certificate"]["signatures"][1]["signature"].clone();
                 proof["certificate"]["signatures"][0]["signature"] = other;
             },
-            "signature 0",
+            phrase!("signature 0"),
         ),
         (
             "another typ",
@@ -148,7 +149,7 @@ fn a_proof_holds_and_every_alteration_of_it_is_found() {
                 let header = ledger::crypto::jws::base64url(br#"{"alg":"EdDSA","kid":"k","typ":"JWT"}"#);
                 proof["certificate"]["signatures"][0]["protected"] = json!(header);
             },
-            "signature 0",
+            phrase!("signature 0"),
         ),
     ];
     for (what, alter, blamed) in cases {
@@ -157,7 +158,7 @@ fn a_proof_holds_and_every_alteration_of_it_is_found() {
         assert_ne!(altered, proof, "{what}: nothing was altered");
         let Output { code, stderr, .. } = verify(&cluster, &altered, &keys);
         assert_eq!(code, 1, "{what}: {stderr}");
-        assert!(stderr.contains(blamed), "{what} is blamed on {stderr}");
+        assert!(stderr.says(blamed), "{what} is blamed on {stderr}");
     }
     for field in ["cluster", "previous", "root", "state", "voters"] {
         let mut altered = proof.clone();
@@ -181,7 +182,7 @@ fn only_keys_on_the_verifiers_own_list_count() {
     std::fs::write(&keys, &foreign).expect("write");
     let Output { code, stderr, .. } = verify(&cluster, &proof, &keys);
     assert!(
-        code == 1 && stderr.contains("not on your list"),
+        code == 1 && stderr.says(phrase!("not on your list")),
         "{code} {stderr}"
     );
     // A node on the list that did not vote: such a list would let any one of its nodes vote alone.
@@ -192,14 +193,14 @@ fn only_keys_on_the_verifiers_own_list_count() {
     std::fs::write(&keys, longer.to_string()).expect("write");
     let Output { code, stderr, .. } = verify(&cluster, &proof, &keys);
     assert!(
-        code == 1 && stderr.contains("your list also has {9}"),
+        code == 1 && stderr.says(phrase!("your list also has {9}")),
         "{code} {stderr}"
     );
     // One voter missing from the list.
     list["keys"].as_array_mut().expect("keys").pop();
     std::fs::write(&keys, list.to_string()).expect("write");
     let Output { code, stderr, .. } = verify(&cluster, &proof, &keys);
-    assert!(code == 1 && stderr.contains("node 3"), "{code} {stderr}");
+    assert!(code == 1 && stderr.says(phrase!("node 3")), "{code} {stderr}");
     // A file that is no list is the caller's mistake.
     std::fs::write(&keys, "{}").expect("write");
     assert_eq!(verify(&cluster, &proof, &keys).code, 2);

@@ -8,6 +8,7 @@ use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::base::canonical::Canonical as _;
 use ledger::log::envelope::signing_bytes;
 use ledger::{Action, Envelope, Epoch, GramsCo2, Settlement, Signature, Timestamp, Wh};
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 use server::keys::identity;
 
@@ -158,9 +159,12 @@ fn the_operators_keys_read_everything_a_reader_its_assets_and_a_stranger_nothing
     }
 
     let listed = run("admin", "ppa list");
-    assert!(listed.contains("sun") && !listed.contains("your key"), "{listed}");
+    assert!(
+        listed.contains("sun") && listed.omits(phrase!("your key")),
+        "{listed}"
+    );
     let listed = run("reader", "ppa list");
-    assert!(listed.contains("Your key may read no PPA"), "{listed}");
+    assert!(listed.says(phrase!("Your key may read no PPA")), "{listed}");
 
     // Revoking a role or the gateway key ends the reading too.
     run(
@@ -200,7 +204,7 @@ fn a_jointly_founded_cluster_refuses_public_reads() {
 
     let Output { code, stderr, .. } = run("node --data coop");
     assert!(
-        code == 2 && stderr.contains("can't accept \"public-reads\""),
+        code == 2 && stderr.says(phrase!("can't accept \"public-reads\"")),
         "{stderr}"
     );
 }

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::up::UpDirectory;
@@ -75,18 +76,18 @@ fn the_advice_of_a_zero_bill_mends_it() {
     let cluster = Plan::nodes(1).start();
     let laptop = Laptop::of(&cluster);
     let cases: [(&[&str], &str, &str); 4] = [
-        (&["--drawn 2kWh"], "--drawn 0.8kWh", "was really fed in"),
+        (&["--drawn 2kWh"], "--drawn 0.8kWh", phrase!("was really fed in")),
         (
             &["--drawn 2kWh", "--fed-in 2kWh"],
             "--drawn 0.8kWh",
-            "was really fed in",
+            phrase!("was really fed in"),
         ),
         (
             &["--drawn 2kWh --label=-day"],
             "--drawn 0.8kWh",
-            "was really fed in",
+            phrase!("was really fed in"),
         ),
-        (&["--fed-in 2kWh"], "--fed-in 0.8kWh", "was really drawn"),
+        (&["--fed-in 2kWh"], "--fed-in 0.8kWh", phrase!("was really drawn")),
     ];
 
     for (case, (seller_values, buyer_value, finding)) in cases.into_iter().enumerate() {
@@ -104,14 +105,14 @@ fn the_advice_of_a_zero_bill_mends_it() {
 
         let bill = format!("{buyer} {NOON} --wait");
         let zero = laptop.refused("bill", &bill);
-        assert!(zero.contains(finding), "{zero}");
+        assert!(zero.says(finding), "{zero}");
         for command in remedies(&zero) {
             laptop.paste(command);
         }
 
         let mended = laptop.run("bill", &bill);
         assert!(
-            mended.contains("due: 0.20") && !mended.contains("warning"),
+            mended.says(phrase!("due: 0.20")) && !mended.contains("warning"),
             "{zero}{mended}"
         );
     }
@@ -121,7 +122,7 @@ fn the_advice_of_a_zero_bill_mends_it() {
 #[track_caller]
 fn bill_after_replacing(laptop: &Laptop, bill: &str) -> String {
     let zero = laptop.refused("bill", bill);
-    assert!(zero.contains("probably swapped"), "{zero}");
+    assert!(zero.says(phrase!("probably swapped")), "{zero}");
     for command in remedies(&zero) {
         assert!(
             !command.contains(" book ") && !command.contains(" import "),
@@ -195,9 +196,9 @@ fn swapped_parties_are_told_to_replace_their_ppas_with_the_same_terms() {
     laptop.run("seal", period);
 
     // The cafe pays 2 × 0.25 + 3 × 0.50, the mill 4 × 0.05, and the flat 5 × 0.05.
-    for (asset, due) in [("-barn", "2.20"), ("flat", "due: 0.25")] {
+    for (asset, due) in [("-barn", "2.20"), ("flat", phrase!("due: 0.25"))] {
         let mended = bill_after_replacing(&laptop, &format!("{period} --wait -- {asset}"));
-        assert!(mended.contains(due), "{mended}");
+        assert!(mended.says(due), "{mended}");
     }
     let new = cluster.ok(1, "contract.get", &json!({"contractId": "-Jo's-2"}));
     let old = cluster.ok(1, "contract.get", &json!({"contractId": "-Jo's"}));
@@ -214,9 +215,9 @@ fn a_bill_that_waits_for_a_seal_first_says_that_automatic_sealing_is_off() {
 
     let said = laptop.run("bill", &format!("ann {NOON} --wait --timeout 3; test $? = 1"));
     assert!(
-        said.contains(
+        said.says(phrase!(
             "\nAutomatic sealing is off, so this bill waits until somebody seals its period.\nWaiting"
-        ),
+        )),
         "{said}"
     );
     assert!(
@@ -241,7 +242,7 @@ fn only_a_key_that_may_seal_is_told_to() {
 
     let advice = laptop.refused("bill", &format!("{bill} --key 'mill key'"));
     assert!(
-        advice.contains("ask a party") && !advice.contains("gridseal seal"),
+        advice.says(phrase!("ask a party")) && !advice.contains("gridseal seal"),
         "{advice}"
     );
 
@@ -263,18 +264,18 @@ fn a_script_waits_for_up_and_follows_its_hints() {
     let directory = place.path("");
     let output = place.run_inside("status --wait --timeout 1");
     let said = output.text();
-    assert!(output.code == 3 && said.contains("no answer"), "{said}");
+    assert!(output.code == 3 && said.says(phrase!("no answer")), "{said}");
 
     let mut up = place.start_inside("up --no-demo");
     assert!(paste(&directory, "gridseal status --wait").contains("leader"));
 
-    let printed = up.lines_until("Ctrl-C stops the nodes");
+    let printed = up.lines_until(phrase!("Ctrl-C stops the nodes"));
     let hints = printed.iter().filter(|line| line.starts_with("  gridseal "));
     // On a busy machine, a single `status` may see an election.
     let hints = hints.filter(|line| line.trim() != "gridseal status");
     let said: String = hints.map(|hint| paste(&directory, hint)).collect();
     assert!(
-        said.contains("due: 0.12") && said.contains("No faults are injected"),
+        said.says(phrase!("due: 0.12")) && said.says(phrase!("No faults are injected")),
         "{said}"
     );
 
@@ -282,7 +283,7 @@ fn a_script_waits_for_up_and_follows_its_hints() {
     paste(&directory, "gridseal break kill leader && gridseal break mend");
     eventually("status explains the election", SOON, || {
         let said = place.run_inside("status").text();
-        said.contains("in which faults were injected").then_some(())
+        said.says(phrase!("in which faults were injected")).then_some(())
     });
 }
 
@@ -291,12 +292,12 @@ fn a_script_waits_for_up_and_follows_its_hints() {
 fn gate_book_without_a_majority_says_what_it_waits_for_and_that_nothing_was_booked() {
     let mut cluster = Plan::nodes(2).start();
     cluster.kill9(2);
-    cluster.status_shows(3, &["no majority"]);
+    cluster.status_shows(3, &[phrase!("no majority")]);
 
     let line = format!("gridseal book ann --drawn 1kWh {NOON}; test $? = 3");
     let said = paste(&cluster.path(""), &line);
     assert!(
-        said.contains("needs a majority") && said.contains("nothing was booked"),
+        said.says(phrase!("needs a majority")) && said.says(phrase!("nothing was booked")),
         "{said}"
     );
 }
@@ -322,10 +323,10 @@ fn the_advice_to_swapped_parties_keeps_the_merit_order_and_the_pool() {
     }
 
     let mended = bill_after_replacing(&laptop, &format!("cafe {NOON} --wait"));
-    assert!(mended.contains("due: 0.50"), "{mended}");
+    assert!(mended.says(phrase!("due: 0.50")), "{mended}");
     bill_after_replacing(&laptop, &format!("roof {NOON} --wait"));
     let pooled = laptop.run("bill", &format!("ben {NOON} --wait"));
-    assert!(pooled.contains("due: 0.25"), "{pooled}");
+    assert!(pooled.says(phrase!("due: 0.25")), "{pooled}");
 }
 
 #[test]
@@ -344,8 +345,8 @@ fn a_dark_day_gets_no_command_for_a_right_ppa_or_meter() {
 
     let said = laptop.run("bill", &format!("house {dark} --wait --complete"));
     assert!(
-        said.contains("note: the PPA `old` delivered nothing")
-            && said.contains("note: the PPA `new` delivered nothing"),
+        said.says(phrase!("note: the PPA `old` delivered nothing"))
+            && said.says(phrase!("note: the PPA `new` delivered nothing")),
         "{said}"
     );
     assert!(in_backticks(&said).is_empty() && !said.contains("swap"), "{said}");

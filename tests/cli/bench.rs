@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::common::{Output, gridseal};
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 
 pub fn keys(object: &Value) -> BTreeSet<&str> {
@@ -117,7 +118,7 @@ fn gate_the_billing_experiment_checks_its_run_and_says_that_the_loop_is_sampled(
         &place,
     ]);
     assert!(
-        code == 0 && stderr.contains("extrapolated from 2 members"),
+        code == 0 && stderr.says(phrase!("extrapolated from 2 members")),
         "{stderr}"
     );
     let report: Value = serde_json::from_str(&stdout).expect("JSON and nothing else");

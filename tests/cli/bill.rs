@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use crate::common::cluster::SOON;
@@ -16,7 +17,7 @@ pub(super) fn assert_says(output: Output, expected: i32, parts: &[&str]) {
     let code = output.code;
     let all = output.text().split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(
-        code == expected && parts.iter().all(|part| all.contains(part)),
+        code == expected && parts.iter().all(|part| all.says(part)),
         "expected {expected} and {parts:?}, got {code}: {all}"
     );
 }
@@ -172,11 +173,11 @@ fn gate_a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
 
     // 20 × 1 kWh and 0.6 kWh.
     let november = [
-        "2026-11-01 00:00+01:00 to 2026-12-01 00:00+01:00 (Europe/Berlin) Covers 21 of 2880 epochs",
-        "ann grid 30.600 0.000",
-        "sun bought house 20.600 0.250000 5.150000",
-        "2026-11-01 05:00+01:00 2026-11-30 23:45+01:00 1992784 to 1995642 not covered",
-        "Amount due: 5.15",
+        phrase!("2026-11-01 00:00+01:00 to 2026-12-01 00:00+01:00 (Europe/Berlin) Covers 21 of 2880 epochs"),
+        phrase!("ann grid 30.600 0.000"),
+        phrase!("sun bought house 20.600 0.250000 5.150000"),
+        phrase!("2026-11-01 05:00+01:00 2026-11-30 23:45+01:00 1992784 to 1995642 not covered"),
+        phrase!("Amount due: 5.15"),
     ];
     assert_says(bill(&cluster, "2026-11", "nov", &[]), 0, &november);
     let all = [
@@ -189,7 +190,11 @@ fn gate_a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
     assert_says(
         verify(&cluster, &all),
         0,
-        &[&november[..], &["nov.html is this bill", "VALID: "]].concat(),
+        &[
+            &november[..],
+            &[phrase!("nov.html is this bill"), phrase!("VALID: ")],
+        ]
+        .concat(),
     );
     let query = "/api/balancing/bill?assetId=ann&month=2026-11&zone=Europe/Berlin&format=html";
     let page = Request::get(&cluster.api(4), query).send().expect("a response");
@@ -206,7 +211,7 @@ fn gate_a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
     assert_says(
         verify(&cluster, &["nov.proof.json", "changed.csv"]),
         1,
-        &["is not the bill of this proof"],
+        &[phrase!("is not the bill of this proof")],
     );
 
     // A correction of an archived epoch takes back 0.8 kWh; December has 0.6 kWh.
@@ -215,16 +220,20 @@ fn gate_a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
     assert_says(
         bill(&cluster, "2026-11", "nov", &[]),
         2,
-        &["exists with other contents"],
+        &[phrase!("exists with other contents")],
     );
     let since = ["--since", &path(&cluster, "nov.proof.json")];
     let december = [
-        "sun bought house -0.800 0.250000 -0.200000",
-        "1992767 changed",
-        "with corrections: -0.05",
+        phrase!("sun bought house -0.800 0.250000 -0.200000"),
+        phrase!("1992767 changed"),
+        phrase!("with corrections: -0.05"),
     ];
     assert_says(bill(&cluster, "2026-12", "dec", &since), 0, &december);
-    assert_says(verify(&cluster, &["dec.proof.json"]), 0, &["add --since"]);
+    assert_says(
+        verify(&cluster, &["dec.proof.json"]),
+        0,
+        &[phrase!("add --since")],
+    );
     let [nov, dec, genesis] =
         ["nov.proof.json", "dec.proof.json", "data/genesis.json"].map(|name| path(&cluster, name));
     for (proof, earlier, code) in [(&dec, &nov, 0), (&dec, &dec, 1), (&nov, &nov, 1)] {
@@ -237,12 +246,12 @@ fn gate_a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
     assert_says(
         verify(&cluster, &["dec.proof.json", "dec.csv", "dec.invoice.html"]),
         0,
-        &[&december[..], &["VALID: "]].concat(),
+        &[&december[..], &[phrase!("VALID: ")]].concat(),
     );
     assert_says(
         bill(&cluster, "2026-11", "again", &since),
         0,
-        &["4.950000", "beyond the earlier bill: -0.20"],
+        &["4.950000", phrase!("beyond the earlier bill: -0.20")],
     );
 }
 
@@ -262,11 +271,11 @@ fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
         (&json!("0.100000"), &json!([]))
     );
     std::fs::write(cluster.path("both.json"), both.to_string()).expect("a file");
-    assert_says(verify(&cluster, &["both.json"]), 0, &["VALID: "]);
+    assert_says(verify(&cluster, &["both.json"]), 0, &[phrase!("VALID: ")]);
     assert_says(
         bill(&cluster, "2026-13", "none", &[]),
         2,
-        &["month", "such as 2026-11"],
+        &["month", phrase!("such as 2026-11")],
     );
     assert_says(
         cluster.cli(&["bill", "nobody", "--month", "2026-11"]),
@@ -278,7 +287,7 @@ fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
     assert_says(
         bill(&cluster, "2026-11", "unbound", &["--accept", "unconfirmed"]),
         0,
-        &["accepted unconfirmed: the signers"],
+        &[phrase!("accepted unconfirmed: the signers")],
     );
     assert_says(bill(&cluster, "2026-11", "strict", &[]), 1, &["member endorse"]);
     assert_says(
@@ -290,20 +299,23 @@ fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
     assert_says(
         gridseal(&["verify", &proof, "--genesis", &genesis, "--allow-unconfirmed"]),
         0,
-        &["1992764 the contracts' terms are not bound", "UNCONFIRMED"],
+        &[
+            phrase!("1992764 the contracts' terms are not bound"),
+            "UNCONFIRMED",
+        ],
     );
     trade(&cluster, &[1], &[NOVEMBER + 1], 400);
     assert_says(
         bill(&cluster, "2026-11", "unlinked", &["--accept", "unconfirmed"]),
         0,
-        &["accepted unconfirmed: the signers"],
+        &[phrase!("accepted unconfirmed: the signers")],
     );
     assert_says(bill(&cluster, "2026-11", "strict", &[]), 1, &["member endorse"]);
     assert_says(verify(&cluster, &["unlinked.proof.json"]), 1, &["member endorse"]);
     assert_says(
         admin(&cluster, &["member", "endorse"]),
         0,
-        &["node 1", "are linked to the genesis"],
+        &[phrase!("node 1"), phrase!("are linked to the genesis")],
     );
 
     let backup = path(&cluster, "backup");
@@ -313,7 +325,7 @@ fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
     assert_says(
         verify(&cluster, &["lost.proof.json"]),
         0,
-        &["Amount due: 0.45", "VALID: "],
+        &[phrase!("Amount due: 0.45"), phrase!("VALID: ")],
     );
     cluster.kill9(1);
     assert_says(
@@ -338,9 +350,9 @@ fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
     );
     let expected = [
         "0.250000 0.250000",
-        "beyond the earlier bill: -0.20",
-        "generation 1",
-        "VALID: ",
+        phrase!("beyond the earlier bill: -0.20"),
+        phrase!("generation 1"),
+        phrase!("VALID: "),
     ];
     assert_says(verify(&cluster, &["new.proof.json", "new.html"]), 0, &expected);
 }
@@ -357,19 +369,19 @@ fn a_second_correction_is_pointed_out_and_can_be_billed_once() {
     ]
     .map(|name| path(&cluster, name));
     trade(&cluster, &[1], &[NOVEMBER], 200);
-    assert_says(bill(&cluster, "2026-11", "nov", &[]), 0, &["due: 0.05"]);
+    assert_says(bill(&cluster, "2026-11", "nov", &[]), 0, &[phrase!("due: 0.05")]);
     trade(&cluster, &[1], &[NOVEMBER], 400);
     assert_says(
         bill(&cluster, "2026-12", "dec", &["--since", &nov]),
         0,
-        &["with corrections: 0.05"],
+        &[phrase!("with corrections: 0.05")],
     );
     trade(&cluster, &[1], &[NOVEMBER], 1000);
     let warning = [
-        "with corrections: 0.00",
-        "the month 2026-11 has changed by 0.15",
+        phrase!("with corrections: 0.00"),
+        phrase!("the month 2026-11 has changed by 0.15"),
         "bill ann --month 2026-11 --zone Europe/Berlin",
-        "compared back to 2026-11-01",
+        phrase!("compared back to 2026-11-01"),
     ];
     assert_says(
         bill(&cluster, "2027-01", "jan", &["--since", &dec, "--draft"]),
@@ -377,7 +389,7 @@ fn a_second_correction_is_pointed_out_and_can_be_billed_once() {
         &warning,
     );
     // 1 kWh costs 0.25, of which 0.10 are billed.
-    let due = ["beyond the earlier bill: 0.15"];
+    let due = [phrase!("beyond the earlier bill: 0.15")];
     assert_says(bill(&cluster, "2026-11", "rest", &["--since", &dec]), 0, &due);
     assert_says(
         gridseal(&["verify", &rest, "--since", &dec, "--genesis", &genesis]),
@@ -399,9 +411,11 @@ fn a_meter_with_a_gap_is_named_and_a_value_of_zero_is_no_gap() {
         cluster.ok(1, "balancing.setSettlement", &value);
     }
     trade(&cluster, &[1], &[NOVEMBER, NOVEMBER + 1, NOVEMBER + 2], 400);
-    let warning = ["Note: meter pump has no value in 1 of 3 sealed epochs, first at 2026-11-01 00:15+01:00."];
+    let warning = [phrase!(
+        "Note: meter pump has no value in 1 of 3 sealed epochs, first at 2026-11-01 00:15+01:00."
+    )];
     // Without a PPA, no gap can change the amount.
-    assert_says(bill(&cluster, "2026-11", "nov", &[]), 0, &["due: 0.00"]);
+    assert_says(bill(&cluster, "2026-11", "nov", &[]), 0, &[phrase!("due: 0.00")]);
     assert_says(verify(&cluster, &["nov.proof.json"]), 0, &warning);
 }
 
@@ -424,7 +438,7 @@ fn gate_a_strict_bill_verifies_or_names_the_nodes_that_are_down() {
         assert_says(
             verify(&cluster, &["nov.proof.json", "nov.invoice.html"]),
             0,
-            &["nov.invoice.html is this bill"],
+            &[phrase!("nov.invoice.html is this bill")],
         );
     }
     let page = std::fs::read_to_string(cluster.path("nov.invoice.html")).expect("a file");
@@ -436,18 +450,18 @@ fn gate_a_strict_bill_verifies_or_names_the_nodes_that_are_down() {
     assert_says(
         verify(&cluster, &["nov.proof.json", "changed.html"]),
         1,
-        &["is not the bill of this proof"],
+        &[phrase!("is not the bill of this proof")],
     );
     assert_says(
         verify(&cluster, &["nov.invoice.html"]),
         2,
-        &["together with its NAME.proof.json"],
+        &[phrase!("together with its NAME.proof.json")],
     );
 
     // Three of five nodes serve a bill, but it takes four to confirm it.
     cluster.kill9(4);
     cluster.kill9(5);
-    let down = "nodes 4 and 5, which are down";
+    let down = phrase!("nodes 4 and 5, which are down");
     for demand in [&[][..], &["--wait", "--timeout", "1"]] {
         assert_says(bill(&cluster, "2026-11", "strict", demand), 1, &[down]);
         assert!(!cluster.path("strict.proof.json").exists());
@@ -459,10 +473,14 @@ fn gate_a_strict_bill_verifies_or_names_the_nodes_that_are_down() {
         &["--format", "invoice", "--accept", "unconfirmed"],
     );
     assert!(
-        !lax.stdout.contains("this release") && !lax.stderr.contains("this release"),
+        lax.stdout.omits(phrase!("this release")) && lax.stderr.omits(phrase!("this release")),
         "{lax:?}"
     );
-    assert_says(lax, 0, &["accepted unconfirmed", "NOT CONFIRMED"]);
+    assert_says(
+        lax,
+        0,
+        &[phrase!("accepted unconfirmed"), phrase!("NOT CONFIRMED")],
+    );
 
     cluster.restart(4);
     assert_says(
@@ -473,7 +491,7 @@ fn gate_a_strict_bill_verifies_or_names_the_nodes_that_are_down() {
     assert_says(
         verify(&cluster, &["strict.proof.json", "strict.invoice.html"]),
         0,
-        &["VALID: "],
+        &[phrase!("VALID: ")],
     );
 
     // What a sent bill has accepted stops no later one, which repeats it.
@@ -481,6 +499,6 @@ fn gate_a_strict_bill_verifies_or_names_the_nodes_that_are_down() {
     assert_says(
         bill(&cluster, "2026-12", "dec", &since),
         0,
-        &["no quorum of voters confirmed the earlier bill"],
+        &[phrase!("no quorum of voters confirmed the earlier bill")],
     );
 }

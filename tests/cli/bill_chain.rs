@@ -3,6 +3,7 @@
 
 use std::fs;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::invoices::run;
@@ -152,7 +153,7 @@ fn the_advised_bills_settle_old_corrections_and_gaps() {
     // Until they are sealed again, the old periods still have their old amounts.
     says(cluster, "ppa change ann --price 200ct --from start", 0, "");
     let draft = ann.command(5, 5).replace("--wait", "--since sent --draft");
-    says(cluster, &draft, 0, "00:15+00:00 is not final");
+    says(cluster, &draft, 0, phrase!("00:15+00:00 is not final"));
     seal(cluster);
     ann.obey(&ann.stops(&ann.saving(5, 5), &["unbilled-change"; 4]));
     ann.send(5, 5);
@@ -166,7 +167,10 @@ fn an_accepted_difference_stops_no_later_bill_until_it_changes() {
     ann.send(0, 0);
     ann.pay(&format!("{} --accept unbilled-gap", ann.saving(2, 2)));
     let page = fs::read_to_string(cluster.path("sent/ann2.invoice.html")).expect("the page");
-    assert!(page.contains("ACCEPTED by the sender: unbilled-gap"), "{page}");
+    assert!(
+        page.says(phrase!("ACCEPTED by the sender: unbilled-gap")),
+        "{page}"
+    );
     ann.send(3, 3);
 
     // Neither another gap nor a change of this one was accepted.
@@ -207,9 +211,14 @@ fn a_billed_period_under_another_name_stops_with_both_remedies() {
     ann.send(2, 3);
     let causes = ann.stops(&format!("{}-again", ann.saving(0, 1)), &["repeated-period"]);
     assert_eq!(causes[0]["remedies"].as_array().map(Vec::len), Some(1));
-    says(cluster, &ann.saving(0, 1), 0, "Amount due: 2.00");
+    says(cluster, &ann.saving(0, 1), 0, phrase!("Amount due: 2.00"));
     ann.correct(0, 3000);
-    says(cluster, &format!("{} --force", ann.saving(0, 1)), 2, "builds on");
+    says(
+        cluster,
+        &format!("{} --force", ann.saving(0, 1)),
+        2,
+        phrase!("builds on"),
+    );
 }
 
 #[test]
@@ -228,7 +237,7 @@ fn energy_that_moves_between_sellers_of_equal_price_is_a_difference() {
     book(cluster, "weir", FIRST, -500);
     seal(cluster);
     let causes = ann.stops(&ann.saving(2, 2), &["unbilled-change"]);
-    let parts = "changed by 0.00 (0.50 for purchases from `roof`, -0.50 for purchases from `weir`)";
+    let parts = phrase!("changed by 0.00 (0.50 for purchases from `roof`, -0.50 for purchases from `weir`)");
     says(cluster, &ann.saving(2, 2), 1, parts);
     ann.obey(&causes);
     ann.send(2, 2);
@@ -251,7 +260,7 @@ fn a_bill_refunds_no_cleared_values_of_the_previous_period() {
         cluster,
         &ann.saving(2, 3),
         1,
-        "cleared-values: in the corrected period",
+        phrase!("cleared-values: in the corrected period"),
     );
 
     ann.correct(0, 2000);
@@ -302,12 +311,24 @@ fn the_folder_survives_repetitions_copies_and_mistakes() {
     ann.send(2, 3);
 
     for (first, last, options, code, expected) in [
-        (2, 3, "sent --out ./sent/ann2", 0, "with corrections: 2.00"),
-        (0, 1, "sent --out sent/ann0", 0, "Kept sent/ann0.proof.json"),
-        (0, 0, "sent --out sent/ann0 --force", 2, "builds on"),
-        (1, 2, "sent", 2, "doesn't overlap"),
-        (4, 5, "sent --out elsewhere", 0, "charged again"),
-        (4, 5, "snet", 2, "no such proof or folder"),
+        (
+            2,
+            3,
+            "sent --out ./sent/ann2",
+            0,
+            phrase!("with corrections: 2.00"),
+        ),
+        (
+            0,
+            1,
+            "sent --out sent/ann0",
+            0,
+            phrase!("Kept sent/ann0.proof.json"),
+        ),
+        (0, 0, "sent --out sent/ann0 --force", 2, phrase!("builds on")),
+        (1, 2, "sent", 2, phrase!("doesn't overlap")),
+        (4, 5, "sent --out elsewhere", 0, phrase!("charged again")),
+        (4, 5, "snet", 2, phrase!("no such proof or folder")),
     ] {
         says(
             cluster,
@@ -342,11 +363,11 @@ fn a_proof_and_its_packed_copy_are_one_bill() {
     says(cluster, verify, 0, "VALID:");
 
     // The command replaces both forms, so neither is left as an earlier bill.
-    says(cluster, &first, 0, "Amount due: 2.00");
+    says(cluster, &first, 0, phrase!("Amount due: 2.00"));
     ann.correct(0, 3000);
     says(cluster, &first, 2, "--force");
     ann.pay(&format!("{first} --force"));
-    says(cluster, verify, 0, "Amount due: 4.00");
+    says(cluster, verify, 0, phrase!("Amount due: 4.00"));
 
     ann.send(2, 3);
     fs::remove_file(cluster.path("sent/ann0.proof.json")).expect("a file");
@@ -374,9 +395,14 @@ fn only_a_file_that_may_be_the_assets_proof_blocks_its_bill() {
         cluster,
         &next.replace("-mb 1", "-mb 2"),
         0,
-        "with corrections: 2.00",
+        phrase!("with corrections: 2.00"),
     );
 
     fs::write(cluster.path("sent/cut.proof.json.gz"), [0x1f, 0x8b, 8]).expect("a file");
-    says(cluster, &next, 2, "cut.proof.json.gz: it can't be unpacked");
+    says(
+        cluster,
+        &next,
+        2,
+        phrase!("cut.proof.json.gz: it can't be unpacked"),
+    );
 }

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use phrases::{Only, Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::bill::{assert_says, path, verify, wait_archived};
@@ -195,7 +196,7 @@ fn a_bill_may_have_short_estimates_but_nothing_missing_cleared_or_waiting() {
     assert_says(
         run(cluster, &format!("bill mill {PERIOD}")),
         1,
-        &["DRAFT", "not final"],
+        &["DRAFT", phrase!("not final")],
     );
 
     seal(cluster);
@@ -239,7 +240,9 @@ fn a_bill_may_have_short_estimates_but_nothing_missing_cleared_or_waiting() {
     assert_says(
         page,
         0,
-        &[r#"values of "weir" were estimated in 1 metering interval"#],
+        &[phrase!(
+            r#"values of "weir" were estimated in 1 metering interval"#
+        )],
     );
 
     refused(cluster, "--month 2090-01", &["period-not-ended"]);
@@ -275,10 +278,10 @@ fn the_voters_confirm_a_gap_which_is_written_only_as_a_draft_or_if_it_is_accepte
     assert_says(save("draft", &["--draft"]), 0, &["DRAFT"]);
     assert!(saved("draft").expect("a proof").contains(r#""draft":true"#));
 
-    let gap = r#"ACCEPTED by the sender (missing-values): values of "mill" are missing"#;
+    let gap = phrase!(r#"ACCEPTED by the sender (missing-values): values of "mill" are missing"#);
     assert_says(save("sent", &["--accept", "missing-values"]), 0, &[gap]);
     let files = ["sent/mill.proof.json", "sent/mill.invoice.html"];
-    assert_says(verify(cluster, &files), 0, &[gap, "VALID: "]);
+    assert_says(verify(cluster, &files), 0, &[gap, phrase!("VALID: ")]);
 
     // Once nothing is missing, the option leaves no trace.
     book(cluster, "mill", [3], 2);
@@ -329,8 +332,9 @@ fn wrong_dates_and_missing_values_are_named_until_they_are_corrected() {
         (&early["name"], &early["epochs"]["last"]),
         (&json!("before-first-ppa"), &json!(FIRST))
     );
-    let end = "note: the PPA `mill` ends at 2020-01-01 00:45+00:00, so it doesn't cover 1 later epoch in";
-    assert!(notes.contains(end), "{notes}");
+    let end =
+        phrase!("note: the PPA `mill` ends at 2020-01-01 00:45+00:00, so it doesn't cover 1 later epoch in");
+    assert!(notes.says(end), "{notes}");
 
     obey(cluster, early);
     add(
@@ -366,10 +370,9 @@ fn before_rules_6_energy_that_returns_to_a_cap_is_delivered_by_the_advised_seal(
             book(cluster, "weir", [epoch], kwh);
         }
         seal(cluster);
-        assert!(
-            bill(cluster, "50.00")
-                .starts_with("note: the PPA `mill` has used up its lifetime cap of 50.000 kWh")
-        );
+        assert!(bill(cluster, "50.00").says_first(phrase!(
+            "note: the PPA `mill` has used up its lifetime cap of 50.000 kWh"
+        )));
         if !options.is_empty() {
             wait_archived(cluster, 1, "statements");
         }
@@ -466,7 +469,11 @@ fn before_rules_6_a_buyers_correction_that_a_used_up_cap_ignored_concerns_no_lat
     assert_eq!(codes(cluster, "mill"), "cap_out_of_order");
 
     let later = format!("bill mill --at {} --wait --complete", FIRST + 3);
-    assert_says(run(cluster, &later), 0, &["has used up its lifetime cap"]);
+    assert_says(
+        run(cluster, &later),
+        0,
+        &[phrase!("has used up its lifetime cap")],
+    );
 }
 
 #[test]
@@ -486,12 +493,14 @@ fn a_side_with_only_zeros_gets_a_note_and_a_wrong_sign_is_refused() {
         seal(cluster);
 
         match idle {
-            Some(side) => assert_eq!(
-                bill(cluster, "0.00"),
-                format!(
-                    "note: the PPA `mill` depends on `{side}`, whose meter values in this period are all 0"
-                )
-            ),
+            Some(side) => {
+                let notes = bill(cluster, "0.00");
+                let idle = phrase!(
+                    "note: the PPA `mill` depends on `{side}`, whose meter values in this period are all 0",
+                    side
+                );
+                assert_eq!(notes, Only(idle));
+            }
             None => assert_eq!(refused(cluster, PERIOD, &["wrong-direction"])["meter"], "park"),
         }
     }
@@ -727,7 +736,7 @@ fn a_year_is_questioned_unless_its_epoch_has_values() {
         );
         let Output { code, stderr, .. } = run(cluster, "bill mill --from 2026 --to 2027 --draft");
         assert_eq!(
-            (code, stderr.contains("begins at 1970-01-22")),
+            (code, stderr.says(phrase!("begins at 1970-01-22"))),
             (0, is_questioned),
             "{stderr}"
         );
@@ -766,11 +775,11 @@ fn force_replaces_earlier_bills_and_no_meter_file() {
         let read = |ending| fs::read(format!("{name}.{ending}")).expect("a file");
         fs::write(format!("{name}.{kept}"), VALUES).expect("a file");
 
-        let warning = format!(".{kept} isn't a bill");
-        assert_says(save("2020-01-01", &[]), 0, &[&warning]);
+        let warning = phrase!(".{kept} isn't a bill", kept);
+        assert_says(save("2020-01-01", &[]), 0, &[warning]);
         let earlier = read(written);
-        assert_says(save("2020-01-02", &[]), 2, &["add --force"]);
-        assert_says(save("2020-01-02", &["--force"]), 0, &[&warning]);
+        assert_says(save("2020-01-02", &[]), 2, &[phrase!("add --force")]);
+        assert_says(save("2020-01-02", &["--force"]), 0, &[warning]);
         assert_ne!(read(written), earlier);
         assert_eq!(read(kept), VALUES);
     }

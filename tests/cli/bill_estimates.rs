@@ -1,5 +1,6 @@
 //! A bill whose amount rests on a contract partner's estimates.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::bill::{assert_says, path, verify, wait_archived};
@@ -59,7 +60,9 @@ fn a_buyer_is_told_of_the_estimates_that_decide_its_amount() {
             let Output { code, stdout, stderr } = cluster.cli(&["bill", buyer, "--from", &from, "--to", &to]);
             assert!(code == 0 && stdout.contains("bought"), "{stdout}{stderr}");
             assert_eq!(
-                stdout.contains(r#"ESTIMATED: values of "farm" were estimated in 2 metering intervals"#),
+                stdout.says(phrase!(
+                    r#"ESTIMATED: values of "farm" were estimated in 2 metering intervals"#
+                )),
                 is_told,
                 "{buyer}: {stdout}"
             );

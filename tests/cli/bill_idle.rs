@@ -1,5 +1,6 @@
 //! A bill of an asset whose active contract delivered nothing.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::bill::assert_says;
@@ -37,7 +38,7 @@ fn both_sides_are_told_of_a_contract_that_delivered_nothing() {
             .cli(&["bill", "roof", "--from", &epoch, "--to", &epoch])
             .stderr;
         assert!(
-            unsealed.contains("not final") && !unsealed.contains("wrong-direction"),
+            unsealed.says(phrase!("not final")) && !unsealed.contains("wrong-direction"),
             "{unsealed}"
         );
         cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": EPOCH}));
@@ -83,5 +84,5 @@ fn a_new_plant_that_draws_only_its_standby_power_has_a_dark_period() {
     cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": EPOCH}));
 
     let bill = cluster.cli(&["bill", "ann", "--at", &EPOCH.to_string(), "--wait"]);
-    assert_says(bill, 0, &["delivered nothing", "due: 0.00"]);
+    assert_says(bill, 0, &[phrase!("delivered nothing"), phrase!("due: 0.00")]);
 }

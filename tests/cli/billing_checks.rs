@@ -4,6 +4,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::bill::assert_says;
@@ -117,7 +118,7 @@ fn a_roof_whose_feed_in_was_never_imported_stops_the_run() {
     assert_says(
         run(&cluster, "community plan"),
         0,
-        &[r#"# Rita meters = [{ id = "R", direction = "?" }]"#],
+        &[phrase!(r#"# Rita meters = [{ id = "R", direction = "?" }]"#)],
     );
     import(&cluster, "m-flat.csv m-load.csv");
     let unstated = stops(
@@ -129,7 +130,7 @@ fn a_roof_whose_feed_in_was_never_imported_stops_the_run() {
         unstated[0]["remedies"][0]["commands"],
         json!([["community", "plan"]])
     );
-    assert_says(bill(&cluster, "2024-09"), 0, &["This is a draft"]);
+    assert_says(bill(&cluster, "2024-09"), 0, &[phrase!("This is a draft")]);
 
     apply(&cluster, &STATED);
     apply(&cluster, &[("'both'", "'drawn'")]);
@@ -147,7 +148,7 @@ fn a_roof_whose_feed_in_was_never_imported_stops_the_run() {
     assert_says(
         bill(&cluster, "2024-09 --final"),
         0,
-        &["m2 10.000 0.000 0.00 2.00"],
+        &[phrase!("m2 10.000 0.000 0.00 2.00")],
     );
     let mode = |name: &str| fs::metadata(cluster.path(name)).expect(name).permissions().mode() & 0o777;
     assert_eq!(mode("invoices/2024-09"), 0o700);
@@ -182,23 +183,24 @@ fn the_lines_that_plan_prints_change_no_billed_month() {
     for old in file.lines().filter(|line| line.starts_with("meters = ")) {
         edit(&cluster, "community.toml", old, lines.next().expect(&plan));
     }
-    let flat = r#"{ id = "F", direction = "drawn", from = "2024-09-01 06:15", until = "2024-10-05" }"#;
+    let flat =
+        phrase!(r#"{ id = "F", direction = "drawn", from = "2024-09-01 06:15", until = "2024-10-05" }"#);
     assert!(
-        plan.contains(r#"{ id = "R", direction = "both" }"#) && plan.contains(flat),
+        plan.contains(r#"{ id = "R", direction = "both" }"#) && plan.says(flat),
         "{plan}"
     );
 
     let plan = run(&cluster, "community plan").stdout;
     assert!(
-        !plan.contains("what was billed") && !plan.contains("meters = "),
+        plan.omits(phrase!("what was billed")) && !plan.contains("meters = "),
         "{plan}"
     );
     apply(&cluster, &[]);
-    assert_says(bill(&cluster, "2024-09"), 0, &["was billed earlier"]);
+    assert_says(bill(&cluster, "2024-09"), 0, &[phrase!("was billed earlier")]);
     assert_says(
         bill(&cluster, "2024-10 --final"),
         0,
-        &["m2 10.000 0.000 0.00 2.00"],
+        &[phrase!("m2 10.000 0.000 0.00 2.00")],
     );
 }
 
@@ -235,7 +237,7 @@ fn a_forgotten_new_meter_stops_the_run() {
     assert_says(
         bill(&cluster, "2024-10 --final"),
         0,
-        &["m2 10.000 0.000 0.00 2.00"],
+        &[phrase!("m2 10.000 0.000 0.00 2.00")],
     );
     stops(&cluster, "2024-11", &["no-members"]);
 }
@@ -263,9 +265,9 @@ fn another_allocation_stops_the_run_and_is_recorded_if_accepted() {
     assert_says(
         verify(&cluster, "invoices/2024-09"),
         0,
-        &["the amounts: allocation-differs."],
+        &[phrase!("the amounts: allocation-differs.")],
     );
-    assert_says(bill(&cluster, "2024-09"), 0, &["was billed earlier"]);
+    assert_says(bill(&cluster, "2024-09"), 0, &[phrase!("was billed earlier")]);
 
     write(&cluster, flat, &DAYS, noon("1000,1000", "100,0"));
     assert_says(bill(&cluster, "2024-10 --final"), 0, &[]);
@@ -317,7 +319,7 @@ fn gate_doubtful_terms_and_files_stop_the_run() {
     assert_says(
         bill(&cluster, "2024-09 --final"),
         0,
-        &["m2 10.000 0.000 0.00 2.00"],
+        &[phrase!("m2 10.000 0.000 0.00 2.00")],
     );
 }
 
@@ -331,28 +333,31 @@ fn gate_a_direction_is_expected_if_it_is_declared_or_has_been_seen() {
         &cluster,
         "other.csv --layout layout.toml --replace-label Consumption",
     );
-    for (from, to, words) in [
-        (
-            "'R'",
-            "{ id = 'R', registers = 2 }",
-            "meter R of m1 lacks values on 2024-09-30 (96",
-        ),
-        (
-            "registers = 2",
-            "direction = 'both'",
-            "lacks fed-in values on 2024-09-30 (96",
-        ),
-        ("both", "fed-in", "contrary to their meter's `direction`: meter R"),
-    ] {
-        apply(&cluster, &[(from, to)]);
-        assert_says(bill(&cluster, "2024-09 --final"), 1, &[words]);
-    }
+    let final_run = || bill(&cluster, "2024-09 --final --json").parse();
+    let mut gap = json!({"name": "missing-values", "meter": "R", "member": "m1", "days": [{"day": "2024-09-30", "epochs": 96}]});
+    apply(&cluster, &[("'R'", "{ id = 'R', registers = 2 }")]);
+    final_run().assert_stopped_by(&[gap.clone()]);
+
+    gap["direction"] = json!("fed-in");
+    apply(&cluster, &[("registers = 2", "direction = 'both'")]);
+    final_run().assert_stopped_by(&[gap]);
+
+    apply(&cluster, &[("both", "fed-in")]);
+    assert_says(
+        bill(&cluster, "2024-09 --final"),
+        1,
+        &[phrase!("contrary to their meter's `direction`: meter R")],
+    );
     assert_says(
         bill(&cluster, "2024-09 --final --allow-missing"),
         1,
         &["contrary"],
     );
-    assert_says(run(&cluster, "community import"), 2, &["but 100 Wh drawn"]);
+    assert_says(
+        run(&cluster, "community import"),
+        2,
+        &[phrase!("but 100 Wh drawn")],
+    );
 
     apply(&cluster, &[(", direction = 'fed-in'", "")]);
     write(
@@ -365,16 +370,16 @@ fn gate_a_direction_is_expected_if_it_is_declared_or_has_been_seen() {
     assert_says(
         bill(&cluster, "2024-09 --final --accept unstated-direction"),
         0,
-        &["m2 10.000 0.000 0.00 2.00"],
+        &[phrase!("m2 10.000 0.000 0.00 2.00")],
     );
     assert_says(
         bill(&cluster, "2024-10 --final"),
         1,
-        &["lacks fed-in values on 2024-10-01 (96 quarter-hours)"],
+        &[phrase!("lacks fed-in values on 2024-10-01 (96 quarter-hours)")],
     );
     let compared = [
-        "m2 0.000 0.000 0.00 0.00 10.000 0.000 2.00",
-        "m1 fed in 0.000 kWh a day (before: 90.000)",
+        phrase!("m2 0.000 0.000 0.00 0.00 10.000 0.000 2.00"),
+        phrase!("m1 fed in 0.000 kWh a day (before: 90.000)"),
     ];
     assert_says(bill(&cluster, "2024-10"), 0, &compared);
     // A month of zeros is complete.
@@ -386,7 +391,11 @@ fn gate_a_direction_is_expected_if_it_is_declared_or_has_been_seen() {
     );
     import(&cluster, "m-roof.csv");
     apply(&cluster, &[("'R' }", "'R', direction = 'both' }")]);
-    assert_says(bill(&cluster, "2024-10 --final"), 0, &["fed in nothing: R."]);
+    assert_says(
+        bill(&cluster, "2024-10 --final"),
+        0,
+        &[phrase!("fed in nothing: R.")],
+    );
 }
 
 #[test]
@@ -402,13 +411,15 @@ fn gate_doubtful_files_stop_an_import_or_give_a_warning() {
     assert_says(
         run(&cluster, "community import m-fix.csv"),
         2,
-        &["meter F is read as drawn", "solar"],
+        &[phrase!("meter F is read as drawn"), "solar"],
     );
     write(&cluster, fix, &DAYS[..1], noon("3000", "100"));
     assert_says(
         run(&cluster, "community import"),
         1,
-        &["conflicting-files: m-fix.csv and m-flat.csv differ in 10 values"],
+        &[phrase!(
+            "conflicting-files: m-fix.csv and m-flat.csv differ in 10 values"
+        )],
     );
     edit(
         &cluster,
@@ -430,16 +441,16 @@ fn gate_doubtful_files_stop_an_import_or_give_a_warning() {
         let Output { code, stderr, .. } = bill(&cluster, "2024-09");
         let says = [
             "allocation-differs",
-            "m2 5.000 kWh from the community, and this run 30.000",
+            phrase!("m2 5.000 kWh from the community, and this run 30.000"),
         ]
-        .map(|words| stderr.contains(words));
+        .map(|words| stderr.says(words));
         assert_eq!((code, says), (0, [differs; 2]), "{stderr}");
     }
     apply(&cluster, &[("['F']", "['F']\nfrom = '2024-10-01'")]);
     assert_says(
         bill(&cluster, "2024-09"),
         0,
-        &["unassigned-values: meter F has energy on 2024-09-30"],
+        &[phrase!("unassigned-values: meter F has energy on 2024-09-30")],
     );
 }
 
@@ -453,7 +464,11 @@ fn gate_a_declared_direction_does_not_hide_doubtful_values() {
     write(&cluster, ["m-flat.csv", "F", "Feed-in"], &DAYS, noon("0", "0"));
     let notes = import(&cluster, "m-flat.csv m-load.csv");
     assert!(!notes.contains("solar"), "{notes}");
-    assert_says(bill(&cluster, "2024-09"), 0, &["no-consumption: meter F of m2"]);
+    assert_says(
+        bill(&cluster, "2024-09"),
+        0,
+        &[phrase!("no-consumption: meter F of m2")],
+    );
 
     write(&cluster, ["m-sun.csv", "R", "Consumption"], &DAYS, |quarter| {
         (2000 - (quarter - 48).abs() * 90).max(0).to_string()
@@ -461,7 +476,7 @@ fn gate_a_declared_direction_does_not_hide_doubtful_values() {
     apply(&cluster, &[("'net'", "'both'")]);
     let notes = import(&cluster, "m-roof.csv m-sun.csv");
     assert!(
-        notes.contains("warning: energy of meter R is read as drawn"),
+        notes.says(phrase!("warning: energy of meter R is read as drawn")),
         "{notes}"
     );
 
@@ -505,7 +520,7 @@ fn gate_documents_state_each_vat_rate_and_what_they_amend() {
     assert_says(
         bill(&cluster, "2024-09"),
         0,
-        &["charges VAT to: m1, m2.", "paid no VAT: m1."],
+        &[phrase!("charges VAT to: m1, m2."), phrase!("paid no VAT: m1.")],
     );
     apply(
         &cluster,
@@ -517,7 +532,7 @@ fn gate_documents_state_each_vat_rate_and_what_they_amend() {
     assert_says(
         bill(&cluster, "2024-09 --final"),
         0,
-        &["m2 10.000 0.000 0.00 3.30"],
+        &[phrase!("m2 10.000 0.000 0.00 3.30")],
     );
     let rita = "invoices/2024-09/E_2024-09-0001-m1";
     assert!(read(&cluster, &format!("{rita}.html")).contains("Reduced rate."));
@@ -525,11 +540,11 @@ fn gate_documents_state_each_vat_rate_and_what_they_amend() {
         verify(&cluster, &format!("{rita}.html {rita}.proof.json")),
         0,
         &[
-            "Credit note E/2024-09-0001",
-            "Meter: R",
-            "VAT of 10 % on 1.00 0.10 VAT of 13 % on your sales of -2.00 -0.26 Total -1.16",
+            phrase!("Credit note E/2024-09-0001"),
+            phrase!("Meter: R"),
+            phrase!("VAT of 10 % on 1.00 0.10 VAT of 13 % on your sales of -2.00 -0.26 Total -1.16"),
             "quarter-hour 0.500 0.500 Total 9.100 90.000",
-            "NOT PROVED, so check before paying, the issuer and its account: elm, IBAN: GB82",
+            phrase!("NOT PROVED, so check before paying, the issuer and its account: elm, IBAN: GB82"),
         ],
     );
 
@@ -542,12 +557,16 @@ fn gate_documents_state_each_vat_rate_and_what_they_amend() {
             "{FLAT}\nuntil = '2024-09-29'\n[[member]]\nname = 'Nora'\nmeters = {FLAT}\nfrom = '2024-09-30'"
         ),
     );
-    assert_says(run(&cluster, "community apply"), 2, &["can't erase them: Nora."]);
+    assert_says(
+        run(&cluster, "community apply"),
+        2,
+        &[phrase!("can't erase them: Nora.")],
+    );
     apply(&cluster, &[("'Nora'", "'Nora'\nid = 'm3'")]);
     assert_says(
         bill(&cluster, "2024-10 --final"),
         0,
-        &["another tenant's time: m2."],
+        &[phrase!("another tenant's time: m2.")],
     );
     let lines = read(&cluster, "invoices/2024-10/lines.csv").replace('"', "");
     for row in [
@@ -557,7 +576,11 @@ fn gate_documents_state_each_vat_rate_and_what_they_amend() {
     ] {
         assert!(lines.contains(row), "{row} is not in: {lines}");
     }
-    assert_says(verify(&cluster, "invoices/2024-10"), 0, &["the whole run"]);
+    assert_says(
+        verify(&cluster, "invoices/2024-10"),
+        0,
+        &[phrase!("the whole run")],
+    );
 }
 
 #[test]
@@ -567,20 +590,20 @@ fn a_run_that_a_recovery_has_lost_is_explained() {
     assert_says(
         bill(&cluster, "2024-09 --final"),
         2,
-        &["hasn't billed that month"],
+        &[phrase!("hasn't billed that month")],
     );
 
     cluster.kill9(1);
     assert_says(
         cluster.cli(&["recover", "--yes", "--data", &cluster.data()]),
         0,
-        &["withdrawn"],
+        &[phrase!("withdrawn")],
     );
     cluster.restart(1);
     assert_says(
         bill(&cluster, "2024-09 --final"),
         2,
-        &["recovered", "same invoice numbers"],
+        &["recovered", phrase!("same invoice numbers")],
     );
 }
 
@@ -595,8 +618,12 @@ fn a_partner_that_occurs_only_in_a_correction_has_its_name() {
     apply(&cluster, &[("10 ct", "12 ct")]);
     assert_says(bill(&cluster, "2024-10 --final"), 0, &[]);
     let page = read(&cluster, "invoices/2024-10/2024-10-0002-m2.html");
-    assert!(page.contains("Electricity from Rita, 30 Sep"), "{page}");
-    assert_says(verify(&cluster, "invoices/2024-10"), 0, &["the whole run"]);
+    assert!(page.says(phrase!("Electricity from Rita, 30 Sep")), "{page}");
+    assert_says(
+        verify(&cluster, "invoices/2024-10"),
+        0,
+        &[phrase!("the whole run")],
+    );
 }
 
 #[test]
@@ -626,12 +653,12 @@ fn gate_further_communities_have_their_own_numbers_and_decimals() {
         assert_says(
             bill(&cluster, &format!("2024-09 --final --out {id}")),
             0,
-            &["3 invoices"],
+            &[phrase!("3 invoices")],
         );
         assert_says(
             verify(&cluster, &format!("{id}/2024-09/{id}-2024-09-0002-m2.proof.json")),
             0,
-            &[&format!("You pay {total}.")],
+            &[phrase!("You pay {total}.", total)],
         );
     }
     assert_says(run(&cluster, "study community.toml"), 0, &[]);
@@ -641,7 +668,11 @@ fn gate_further_communities_have_their_own_numbers_and_decimals() {
 fn an_empty_list_does_not_drop_the_meter_that_it_once_stood_for() {
     let cluster = elm(&[("'Finn'", "'F'")]);
     edit(&cluster, "community.toml", "['F']", "[]");
-    assert_says(run(&cluster, "community apply"), 2, &["of their own name: F."]);
+    assert_says(
+        run(&cluster, "community apply"),
+        2,
+        &[phrase!("of their own name: F.")],
+    );
     let ended = "[{ id = 'F', until = '2000-01-01' }]";
     apply(&cluster, &[("[]", ended)]);
     apply(&cluster, &[(ended, "[]")]);

@@ -1,5 +1,6 @@
 //! `gridseal book` beside the other sources of meter values, and `--at`.
 
+use phrases::phrase;
 use serde_json::json;
 
 use super::ppa::says;
@@ -41,13 +42,13 @@ fn a_value_counts_once_before_and_after_an_import() {
             &cluster,
             &format!("{meter} {option} 0.6kWh"),
             0,
-            "The meter is new",
+            phrase!("The meter is new"),
         );
         says(
             &cluster,
             &format!("import {meter}.csv --zone UTC --replace-label {label}"),
             0,
-            "1 changed",
+            phrase!("1 changed"),
         );
         assert_eq!(net(&cluster, meter), sign * 400);
 
@@ -55,7 +56,7 @@ fn a_value_counts_once_before_and_after_an_import() {
             &cluster,
             &format!("{meter} {option} 0.7kWh"),
             0,
-            "It replaces 0.4 kWh",
+            phrase!("It replaces 0.4 kWh"),
         );
         assert_eq!(net(&cluster, meter), sign * 700);
     }
@@ -66,8 +67,13 @@ fn a_value_counts_once_before_and_after_an_import() {
         0,
         "20 ct",
     );
-    book(&cluster, "ann --drawn 0.5kWh --seal", 0, "is sealed");
-    says(&cluster, &format!("seal --at {EPOCH}"), 0, "0 of 1 epochs");
+    book(&cluster, "ann --drawn 0.5kWh --seal", 0, phrase!("is sealed"));
+    says(
+        &cluster,
+        &format!("seal --at {EPOCH}"),
+        0,
+        phrase!("0 of 1 epochs"),
+    );
     says(
         &cluster,
         "bill ann --at 2025-06-01T14:10 --zone Europe/Berlin --wait",
@@ -91,7 +97,7 @@ fn another_clients_value_is_replaced_or_named_and_a_mistake_books_nothing() {
         &cluster,
         "ann --drawn 1kWh",
         0,
-        "replaces 0.1 kWh drawn under the label \"drawn\"",
+        phrase!("replaces 0.1 kWh drawn under the label \"drawn\""),
     );
     set("pump");
     book(&cluster, "ann --drawn 2kWh", 1, "--label");
@@ -99,22 +105,32 @@ fn another_clients_value_is_replaced_or_named_and_a_mistake_books_nothing() {
         &cluster,
         "ann --drawn 2kWh --label pump",
         0,
-        "adds to 1 kWh drawn",
+        phrase!("adds to 1 kWh drawn"),
     );
-    book(&cluster, "ann --fed-in 0.5kWh", 0, "also has 1 kWh drawn");
+    book(
+        &cluster,
+        "ann --fed-in 0.5kWh",
+        0,
+        phrase!("also has 1 kWh drawn"),
+    );
 
-    book(&cluster, "ann --fed-in 2", 2, "such as 1.5kWh");
-    book(&cluster, "ann --fed-in -2kWh", 2, "without a minus sign");
+    book(&cluster, "ann --fed-in 2", 2, phrase!("such as 1.5kWh"));
+    book(&cluster, "ann --fed-in -2kWh", 2, phrase!("without a minus sign"));
     book(&cluster, "ann", 2, "--drawn");
     says(
         &cluster,
         "book ann --drawn 1kWh --at 2150-01-01T00:00 --seal",
         1,
-        "nothing was booked",
+        phrase!("nothing was booked"),
     );
     assert_eq!(net(&cluster, "ann"), 2500);
 
-    let said = says(&cluster, "book ann --drawn 1kWh --at 1200", 0, "a time as --at");
+    let said = says(
+        &cluster,
+        "book ann --drawn 1kWh --at 1200",
+        0,
+        phrase!("a time as --at"),
+    );
     assert!(!said.contains("--month"), "{said}");
 }
 
@@ -132,13 +148,18 @@ fn the_value_of_readings_is_replaced_only_once_they_reach_the_epochs_end() {
 
     read(0);
     read(5);
-    book(&cluster, "ann --drawn 5kWh", 1, "only a part");
-    book(&cluster, "ann --drawn 5kWh --label virtual_1", 1, "only a part");
-    book(&cluster, "ann --fed-in 0.1kWh", 0, "also has 0.5 kWh");
+    book(&cluster, "ann --drawn 5kWh", 1, phrase!("only a part"));
+    book(
+        &cluster,
+        "ann --drawn 5kWh --label virtual_1",
+        1,
+        phrase!("only a part"),
+    );
+    book(&cluster, "ann --fed-in 0.1kWh", 0, phrase!("also has 0.5 kWh"));
     assert_eq!(net(&cluster, "ann"), 400);
 
     read(15);
-    book(&cluster, "ann --drawn 5kWh", 0, "replaces 1.5 kWh");
+    book(&cluster, "ann --drawn 5kWh", 0, phrase!("replaces 1.5 kWh"));
     read(20);
     assert_eq!(net(&cluster, "ann"), 4900);
 }

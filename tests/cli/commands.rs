@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::common::cluster::SOON;
 use crate::common::{Cluster, JsonOutput, Output, Plan, Stopwatch, eventually, gridseal};
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 fn parse(text: &str) -> Value {
@@ -84,7 +85,7 @@ fn call_reaches_any_action_and_tells_refusals_from_silence() {
         &cluster,
         &["balancing.journal", "assetId=pv", "epoch=5", "--patience", "1"],
     );
-    assert!(code == 3 && stderr.contains("no answer"), "{code} {stderr}");
+    assert!(code == 3 && stderr.says(phrase!("no answer")), "{code} {stderr}");
 }
 
 #[test]
@@ -102,7 +103,7 @@ fn status_shows_every_node_and_says_who_is_silent() {
         let table = cluster.status_shows(0, &[]);
         let lines = table.lines().filter(|line| !line.starts_with("Note:"));
         let table = Vec::from_iter(lines).join("\n");
-        (!table.contains("isn't ready") && !table.contains("no leader")).then_some(table)
+        (table.omits(phrase!("isn't ready")) && table.omits(phrase!("no leader"))).then_some(table)
     });
     // There are two tables with an empty line between them, and the last line shows the time.
     assert_eq!(table.lines().count(), 10, "{table}");
@@ -137,7 +138,9 @@ fn a_node_refuses_to_start_with_what_does_not_fit_and_says_where() {
     };
     let Output { code, stderr, .. } = start(&altered("epoch_ms = 900000", "epoch_ms = 3600000"));
     assert!(
-        code == 2 && stderr.contains("epoch_ms is 3600000") && stderr.contains("genesis.json says 900000"),
+        code == 2
+            && stderr.says(phrase!("epoch_ms is 3600000"))
+            && stderr.says(phrase!("genesis.json says 900000")),
         "{stderr}"
     );
     let Output { code, stderr, .. } = start(&altered("epoch_ms = 900000", "epoch_ms = \"soon\""));
@@ -150,13 +153,16 @@ fn a_node_refuses_to_start_with_what_does_not_fit_and_says_where() {
         gridseal(&["node", "--id", id, "--cluster", &file, "--data", &data])
     };
     let Output { code, stderr, .. } = node("7");
-    assert!(code == 2 && stderr.contains("no node 7 in "), "{code} {stderr}");
+    assert!(
+        code == 2 && stderr.says(phrase!("no node 7 in ")),
+        "{code} {stderr}"
+    );
 
     use std::os::unix::fs::PermissionsExt as _;
     let key = cluster.path("data/node-1/node.key");
     std::fs::set_permissions(&key, std::fs::Permissions::from_mode(0o644)).expect("chmod");
     let Output { code, stderr, .. } = start(&cluster.file());
-    assert!(code == 2 && stderr.contains("chmod 600"), "{stderr}");
+    assert!(code == 2 && stderr.says(phrase!("chmod 600")), "{stderr}");
     let secret = std::fs::read_to_string(&key).expect("the key");
     let secret = secret.split_whitespace().nth(1).expect("the seed");
     assert!(!stderr.contains(secret), "a secret in a message");
@@ -166,7 +172,10 @@ fn a_node_refuses_to_start_with_what_does_not_fit_and_says_where() {
 fn a_second_process_of_a_node_is_refused_with_the_remedy() {
     let cluster = Plan::nodes(1).start();
     let Output { code, stderr, .. } = cluster.cli(&["node", "--id", "1", "--data", &cluster.data()]);
-    assert!(code == 2 && stderr.contains("stop it first"), "{code} {stderr}");
+    assert!(
+        code == 2 && stderr.says(phrase!("stop it first")),
+        "{code} {stderr}"
+    );
 }
 
 #[test]
@@ -180,7 +189,7 @@ fn without_a_cluster_that_is_said_at_once_and_a_read_never_took_effect() {
     ] {
         let Output { code, stderr, .. } = cluster.cli(command);
         assert!(
-            code == 3 && stderr.contains("is the cluster up?"),
+            code == 3 && stderr.says(phrase!("is the cluster up?")),
             "{code} {stderr}"
         );
     }
@@ -237,7 +246,7 @@ fn help_is_there_for_every_command() {
         assert!(stdout.len() > 300, "{command}: {stdout}");
     }
     let Output { code, stdout, .. } = gridseal(&["--help"]);
-    assert!(code == 0 && stdout.contains("Exit codes"), "{stdout}");
+    assert!(code == 0 && stdout.says(phrase!("Exit codes")), "{stdout}");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use ledger::Role;
+use phrases::phrase;
 use serde_json::json;
 
 use super::bill::assert_says;
@@ -32,12 +33,19 @@ fn edits_are_shown_and_applied_once_the_cluster_has_rules_3() {
     let run = |command: &str, rest: &[&str]| {
         cluster.cli(&["community", command, &write(&cluster.path("c.toml"), rest)])
     };
-    assert_says(run("apply", &[STREET]), 1, &["needs rules 3", "rules adopt 6"]);
+    assert_says(
+        run("apply", &[STREET]),
+        1,
+        &[phrase!("needs rules 3"), "rules adopt 6"],
+    );
     cluster.adopt_rules(3);
     assert_says(
         run("plan", &[STREET]),
         0,
-        &["+ member old (Old tenant): meters flat", "Nobody must sign"],
+        &[
+            phrase!("+ member old (Old tenant): meters flat"),
+            phrase!("Nobody must sign"),
+        ],
     );
     assert_says(
         run("apply", &[STREET, "[[member]]\nname = 'x'\nmeters = ['flat']"]),
@@ -45,22 +53,24 @@ fn edits_are_shown_and_applied_once_the_cluster_has_rules_3() {
         &["c.toml", "flat"],
     );
     assert_eq!(cluster.ok(1, "asset.find", &json!({"q": "^street"})), json!([]));
-    assert_says(run("apply", &[STREET]), 0, &["Applied"]);
-    assert_says(run("apply", &[STREET]), 0, &["No changes"]);
+    assert_says(run("apply", &[STREET]), 0, &[phrase!("Applied")]);
+    assert_says(run("apply", &[STREET]), 0, &[phrase!("No changes")]);
 
     let at = "at = [{ from = '10:00', until = '15:00', days = 'sat, sun', price = '8.5 ct' },\n\
               { from = '2024-05-01', key = 'fixed', shares = { 'New tenant' = '1/3', Roof = '0.0001 %' } }]\n";
     let shown = [
-        "~ member old (Old tenant): dates until 2024-03-30 (was not set)",
-        "+ member new (New tenant): dates from 2024-03-31; meters flat; tariff 1; share dynamic until 2024-04-30, 33.3333 % from 2024-05-01",
-        "~ sharing: price 10 ct, 8.5 ct sat-sun 10:00-15:00 (was 10 ct)",
-        "Applied",
+        phrase!("~ member old (Old tenant): dates until 2024-03-30 (was not set)"),
+        phrase!(
+            "+ member new (New tenant): dates from 2024-03-31; meters flat; tariff 1; share dynamic until 2024-04-30, 33.3333 % from 2024-05-01"
+        ),
+        phrase!("~ sharing: price 10 ct, 8.5 ct sat-sun 10:00-15:00 (was 10 ct)"),
+        phrase!("Applied"),
     ];
     assert_says(run("apply", &[at, STREET, MOVE]), 0, &shown);
     assert_says(
         run("apply", &[STREET]),
         0,
-        &["- member new, also for the past", "Applied"],
+        &[phrase!("- member new, also for the past"), phrase!("Applied")],
     );
 }
 
@@ -91,7 +101,11 @@ fn gate_apply_outlasts_the_leader() {
         apply.wait().expect("a status").success() && has_begun && is_running,
         "{rest:?}"
     );
-    assert_says(cluster.cli(&["community", "apply", &file]), 0, &["No changes"]);
+    assert_says(
+        cluster.cli(&["community", "apply", &file]),
+        0,
+        &[phrase!("No changes")],
+    );
     let contracts = cluster.ok(leader % 3 + 1, "contract.list", &json!({"limit": 2000}));
     assert_eq!(contracts.as_array().map(Vec::len), Some(600));
 }
@@ -124,17 +138,17 @@ fn a_jointly_founded_cluster_needs_one_grant_and_one_approval_of_a_billed_month(
     assert_says(
         run("community apply"),
         1,
-        &["role grant operator", "--on street/"],
+        &[phrase!("role grant operator"), "--on street/"],
     );
     parties.grant(&treasurer, Role::Operator, "street/");
-    assert_says(run("community plan"), 0, &["Must sign: you"]);
-    assert_says(run("community apply"), 0, &["Applied"]);
+    assert_says(run("community plan"), 0, &[phrase!("Must sign: you")]);
+    assert_says(run("community apply"), 0, &[phrase!("Applied")]);
 
     parties.grant(&treasurer, Role::Metering, "street/meter/");
     assert_says(
         run("book elsewhere --drawn 1kWh --at last"),
         1,
-        &["role `metering`"],
+        &[phrase!("role `metering`")],
     );
     for (meter, epoch, drawn) in [
         ("Roof", NOON, -5000),
@@ -156,7 +170,7 @@ fn a_jointly_founded_cluster_needs_one_grant_and_one_approval_of_a_billed_month(
         &file,
         &["at = [{ from = '2024-04-01', price = '9 ct' }]\n", sale, street],
     );
-    assert_says(run("community apply"), 0, &["Applied"]);
+    assert_says(run("community apply"), 0, &[phrase!("Applied")]);
 
     write(&file, &[sale, street, MOVE]);
     let plan = run("community plan");
@@ -166,9 +180,9 @@ fn a_jointly_founded_cluster_needs_one_grant_and_one_approval_of_a_billed_month(
         .find(|word| word.len() == 64 && !word.contains('/'))
         .expect("a digest")
         .to_owned();
-    assert_says(plan, 0, &["from 2024-03 on", "2 of the admins"]);
+    assert_says(plan, 0, &[phrase!("from 2024-03 on"), phrase!("2 of the admins")]);
     for admin in &parties.all[1..] {
-        assert_says(run("community apply"), 1, &["more admin", &digest]);
+        assert_says(run("community apply"), 1, &[phrase!("more admin"), &digest]);
         assert_says(
             run("call asset.get assetId=street/member/new"),
             1,
@@ -177,7 +191,7 @@ fn a_jointly_founded_cluster_needs_one_grant_and_one_approval_of_a_billed_month(
         admin.ok(&["approve", &digest, "--key", "data/admin.key"]);
     }
     assert_says(run("community bill --month 2024-04"), 1, &["community apply"]);
-    assert_says(run("community apply"), 0, &["Applied"]);
+    assert_says(run("community apply"), 0, &[phrase!("Applied")]);
     delivered("new", 3000);
     delivered("old", 0);
 

@@ -1,6 +1,7 @@
 //! `gridseal community import` on a development cluster. `parties::community_page` runs it on a jointly
 //! founded one.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use crate::common::{Cluster, Output, Plan};
@@ -78,7 +79,7 @@ fn an_exchanged_meter_is_named_and_booked_once_the_file_has_it() {
     assert_eq!(code, 0, "{stderr}");
     lane.set_meters("['old']");
     let notes = lane.run("import", &[], 1).stderr;
-    assert!(notes.contains("Run `gridseal community apply"), "{notes}");
+    assert!(notes.says(phrase!("Run `gridseal community apply")), "{notes}");
     lane.run("apply", &["--allow-names"], 0);
 
     let notes = lane
@@ -87,7 +88,7 @@ fn an_exchanged_meter_is_named_and_booked_once_the_file_has_it() {
     assert!(notes.contains("--save-layout"), "{notes}");
     let strangers = lane.write("strangers.csv", &VALUES.replace("old,", "other,"));
     let notes = lane.run("import", &[&strangers, "--layout", &layout], 2).stderr;
-    assert!(notes.contains("has these meters: new, other."), "{notes}");
+    assert!(notes.says(phrase!("has these meters: new, other.")), "{notes}");
     assert_eq!(lane.values("old"), json!([[], [], [], []]));
 
     let Output { stdout, stderr, .. } = lane.run("import", &["--json"], 0);
@@ -97,11 +98,11 @@ fn an_exchanged_meter_is_named_and_booked_once_the_file_has_it() {
         json!([2, ["new"]])
     );
     for line in [
-        "has these meters: new.",
-        "old: 2 quarter-hours missing",
-        "no values of: Ben\n",
+        phrase!("has these meters: new."),
+        phrase!("old: 2 quarter-hours missing"),
+        phrase!("no values of: Ben\n"),
     ] {
-        assert!(stderr.contains(line), "{line}: {stderr}");
+        assert!(stderr.says(line), "{line}: {stderr}");
     }
     assert_eq!(lane.values("old"), json!([[400], [0], [], []]));
     let assets = lane.0.ok(1, "asset.find", &json!({})).to_string();
@@ -113,11 +114,11 @@ fn an_exchanged_meter_is_named_and_booked_once_the_file_has_it() {
     lane.run("apply", &["--allow-names"], 0);
     let Output { stdout, stderr, .. } = lane.run("import", &[], 0);
     assert!(
-        stdout.starts_with("2 values are new, 0 changed, 2 were known"),
+        stdout.says_first(phrase!("2 values are new, 0 changed, 2 were known")),
         "{stdout}"
     );
     assert!(
-        !stderr.contains("missing") && !stderr.contains("not booked"),
+        !stderr.contains("missing") && stderr.omits(phrase!("not booked")),
         "{stderr}"
     );
     assert_eq!(lane.values("new"), json!([[], [], [1500], [500]]));
@@ -125,7 +126,7 @@ fn an_exchanged_meter_is_named_and_booked_once_the_file_has_it() {
     lane.write("values-ahead.csv", &VALUES.replace("2026", "2076"));
     let Output { stdout, stderr, .. } = lane.run("import", &[], 0);
     assert!(
-        stdout.starts_with("0 values are new") && stderr.contains("not booked: 4 values"),
+        stdout.says_first(phrase!("0 values are new")) && stderr.says(phrase!("not booked: 4 values")),
         "{stdout}{stderr}"
     );
 }
@@ -143,23 +144,23 @@ fn no_file_undoes_a_correction_unless_that_is_accepted() {
     lane.run("import", &[], 0);
     let import = |files: &[&str], summary: &str| {
         let out = lane.run("import", files, 0).stdout;
-        assert!(out.contains(summary), "{out}");
+        assert!(out.says(summary), "{out}");
     };
 
     for (old, new, refusal) in [
-        (",0.4\n", ",0.7\n", "back to 400 Wh"),
-        (",0\n", ",0.2\n", "back to 0 Wh"),
+        (",0.4\n", ",0.7\n", phrase!("back to 400 Wh")),
+        (",0\n", ",0.2\n", phrase!("back to 0 Wh")),
     ] {
         // Its name sorts before that of the file that it corrects.
         let correction = lane.write("values-corrected.csv", &VALUES.replace(old, new));
-        import(&[&correction], " 1 changed");
+        import(&[&correction], phrase!(" 1 changed"));
         let notes = lane.run("import", &[], 1).stderr;
-        assert!(notes.contains(refusal), "{notes}");
-        import(&[&correction], " 0 changed");
+        assert!(notes.says(refusal), "{notes}");
+        import(&[&correction], phrase!(" 0 changed"));
         lane.run("import", &[&values], 1);
-        import(&[&values, "--accept", "undone-correction"], " 1 changed");
+        import(&[&values, "--accept", "undone-correction"], phrase!(" 1 changed"));
     }
     lane.write("values2.csv", &VALUES.replace(",0.4\n", ",0.9\n"));
-    import(&[], " 1 changed");
-    import(&[], " 0 changed");
+    import(&[], phrase!(" 1 changed"));
+    import(&[], phrase!(" 0 changed"));
 }

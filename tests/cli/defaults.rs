@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::bill::assert_says;
@@ -22,11 +23,14 @@ fn notes(directory: &Path, line: &str) -> String {
 
 #[test]
 fn founding_names_what_is_fixed_and_warns_of_each_default() {
-    for (epoch, length) in [("", "lasts 1 hour"), ("epoch_ms = 900_000\n", "lasts 15 minutes")] {
+    for (epoch, length) in [
+        ("", phrase!("lasts 1 hour")),
+        ("epoch_ms = 900_000\n", phrase!("lasts 15 minutes")),
+    ] {
         for (development, kind) in [
-            ("# development = true\n", "a production cluster"),
-            ("development = false\n", "a production cluster"),
-            ("development = true\n", "a development cluster"),
+            ("# development = true\n", phrase!("a production cluster")),
+            ("development = false\n", phrase!("a production cluster")),
+            ("development = true\n", phrase!("a development cluster")),
         ] {
             let dir = tempfile::tempdir().expect("a directory");
             let text =
@@ -34,18 +38,18 @@ fn founding_names_what_is_fixed_and_warns_of_each_default() {
             fs::write(dir.path().join("cluster.toml"), text).expect("written");
             let said = notes(dir.path(), "keys init");
             assert!(
-                [length, kind, "keeps its whole log"]
+                [length, kind, phrase!("keeps its whole log")]
                     .iter()
-                    .all(|part| said.contains(part)),
+                    .all(|part| said.says(part)),
                 "{said}"
             );
             assert_eq!(
-                said.contains("never import meter files"),
+                said.says(phrase!("never import meter files")),
                 epoch.is_empty(),
                 "{said}"
             );
             let warned =
-                ["epoch_ms", "development"].map(|key| said.contains(&format!("doesn't state {key}")));
+                ["epoch_ms", "development"].map(|key| said.says(phrase!("doesn't state {key}", key)));
             assert_eq!(warned, [epoch.is_empty(), development.starts_with('#')], "{said}");
             assert_eq!(notes(dir.path(), "keys init"), "", "nothing is founded again");
         }
@@ -57,23 +61,23 @@ fn founding_tells_of_a_missing_cluster_file_and_of_another_clusters_files() {
     let dir = tempfile::tempdir().expect("a directory");
     let said = notes(dir.path(), "keys init --keep-log");
     assert!(
-        said.contains("no cluster.toml") && said.contains("keeps its whole log"),
+        said.says(phrase!("no cluster.toml")) && said.says(phrase!("keeps its whole log")),
         "{said}"
     );
-    assert!(!said.contains("had keys"), "{said}");
+    assert!(said.omits(phrase!("had keys")), "{said}");
 
-    assert!(notes(dir.path(), "keys init --no-log").contains("this one keeps its log"));
-    assert!(notes(dir.path(), "keys init --no-log --data small").contains("keeps no log"));
+    assert!(notes(dir.path(), "keys init --no-log").says(phrase!("this one keeps its log")));
+    assert!(notes(dir.path(), "keys init --no-log --data small").says(phrase!("keeps no log")));
 
     let genesis = dir.path().join("data/genesis.json");
     fs::remove_file(&genesis).expect("the genesis");
-    assert!(notes(dir.path(), "keys init").contains("had keys but no genesis.json"));
+    assert!(notes(dir.path(), "keys init").says(phrase!("had keys but no genesis.json")));
     fs::remove_file(&genesis).expect("the genesis");
     fs::create_dir_all(dir.path().join("data/node-2/disk/log")).expect("a directory");
     assert_says(
         gridseal_in(dir.path(), &["keys", "init"]),
         2,
-        &["a node's ledger but no genesis.json"],
+        &[phrase!("a node's ledger but no genesis.json")],
     );
     assert!(!genesis.exists());
 }
@@ -87,24 +91,24 @@ fn a_joint_founding_names_what_is_fixed_and_overwrites_no_key() {
     notes(dir.path(), "keys new --id 1");
     let other = dir.path().join("data/node-1/node.key");
     let before = fs::read(&other).expect("a key");
-    assert_says(run("keys genesis coop.card"), 2, &["holds another key"]);
+    assert_says(run("keys genesis coop.card"), 2, &[phrase!("holds another key")]);
     assert_eq!(fs::read(&other).expect("a key"), before);
 
     fs::remove_file(other).expect("a key");
     let said = notes(dir.path(), "keys genesis coop.card");
     let parts = [
-        "lasts 15 minutes",
+        phrase!("lasts 15 minutes"),
         "production",
-        "keeps its whole log",
-        "is the default",
+        phrase!("keeps its whole log"),
+        phrase!("is the default"),
     ];
-    assert!(parts.iter().all(|part| said.contains(part)), "{said}");
+    assert!(parts.iter().all(|part| said.says(part)), "{said}");
     let said = notes(
         dir.path(),
         "keys genesis coop.card --epoch-minutes 30 --no-log --data b --cluster b.toml",
     );
     assert!(
-        said.contains("30 minutes") && said.contains("no log") && !said.contains("warning"),
+        said.says(phrase!("30 minutes")) && said.says(phrase!("no log")) && !said.contains("warning"),
         "{said}"
     );
 }
@@ -136,13 +140,16 @@ fn the_demonstration_stays_out_of_a_users_ledger_unless_it_is_asked_for() {
     let ask = |action: &str, body| Request::post(&place.api(1), action, &body).outcome().ok();
     let start = |more: &[&str]| {
         let mut up = place.start(more);
-        up.until("Ctrl-C stops the nodes");
+        up.until(phrase!("Ctrl-C stops the nodes"));
         up
     };
     assert_says(
         place.up(&["--no-demo", "--once"]),
         0,
-        &["An epoch lasts 15 minutes", "a development cluster"],
+        &[
+            phrase!("An epoch lasts 15 minutes"),
+            phrase!("a development cluster"),
+        ],
     );
     // The demonstration has an asset of this name too.
     let up = start(&["--no-demo"]);
@@ -157,21 +164,21 @@ fn the_demonstration_stays_out_of_a_users_ledger_unless_it_is_asked_for() {
     assert_eq!(ask("asset.find", json!({})), assets);
     let said = fs::read_to_string(place.path("up.errors")).expect("its standard error");
     assert!(
-        said.contains("left out") && said.contains("epoch 7") && said.contains("--demo"),
+        said.says(phrase!("left out")) && said.says(phrase!("epoch 7")) && said.contains("--demo"),
         "{said}"
     );
-    assert!(!said.contains("can't be changed later"), "{said}");
+    assert!(said.omits(phrase!("can't be changed later")), "{said}");
     place.kill(up);
 
     assert_says(
         place.up(&["--demo-epochs", "1", "--once", "--demo"]),
         0,
-        &["170 meter values booked"],
+        &[phrase!("170 meter values booked")],
     );
     assert_says(
         place.up(&["--demo-epochs", "1", "--once"]),
         0,
-        &["Already booked"],
+        &[phrase!("Already booked")],
     );
 }
 
@@ -196,7 +203,7 @@ fn call_sends_no_likely_slip_unless_it_is_accepted() {
     assert_eq!(journal["statements"][0]["energy"], 2);
     assert_eq!(call(&format!("{set} epoch=last drawn=2Wh")), "");
     for epoch in ["6000000", "2141-01-01T00:00"] {
-        assert!(call(&format!("{set} epoch={epoch} drawn=500")).contains("years ahead"));
+        assert!(call(&format!("{set} epoch={epoch} drawn=500")).says(phrase!("years ahead")));
     }
     let add = "contract.add assetId=shed partnerId=cafe direction=to energy=6kWh valid_from=7";
     assert_eq!(causes(add), json!([["no-price", null]]));
@@ -225,8 +232,12 @@ fn a_forwarder_warns_once_of_its_default_epoch_length() {
     ] {
         fs::write(cluster.path("forward.toml"), format!("{top}{meter}")).expect("written");
         let said = gridseal_in(&cluster.path(""), &["forward"]).stderr;
-        assert!(said.contains("recording 1 register"), "{said}");
-        assert_eq!(said.contains("doesn't state `epoch_seconds`"), warns, "{said}");
+        assert!(said.says(phrase!("recording 1 register")), "{said}");
+        assert_eq!(
+            said.says(phrase!("doesn't state `epoch_seconds`")),
+            warns,
+            "{said}"
+        );
     }
 }
 
@@ -251,7 +262,11 @@ fn a_community_is_warned_of_its_default_currency_before_it_is_fixed() {
     ] {
         fs::write(cluster.path("community.toml"), format!("{top}{file}")).expect("written");
         let said = notes(&cluster.path(""), &format!("community {line}"));
-        assert_eq!(said.contains("doesn't state `currency`"), warns, "{line}: {said}");
+        assert_eq!(
+            said.says(phrase!("doesn't state `currency`")),
+            warns,
+            "{line}: {said}"
+        );
     }
 }
 
@@ -265,8 +280,12 @@ fn seal_and_bill_take_the_last_epoch() {
         &cluster.path(""),
         &format!("call balancing.setSettlement meterId=ann epoch={first} drawn=600 label=meter"),
     );
-    assert_says(run(&format!("seal --from {first} --to last")), 0, &["1 of"]);
-    assert_says(run("seal --from last --to last"), 0, &["0 of 1 epochs"]);
+    assert_says(
+        run(&format!("seal --from {first} --to last")),
+        0,
+        &[phrase!("1 of")],
+    );
+    assert_says(run("seal --from last --to last"), 0, &[phrase!("0 of 1 epochs")]);
     notes(
         &cluster.path(""),
         "bill ann --from last --to last --wait --out ann",
@@ -304,7 +323,15 @@ fn a_shell_completes_commands_options_and_actions() {
             completed
         );
     }
-    assert_says(gridseal(&["completions", "zsh"]), 0, &["#compdef gridseal"]);
-    assert_says(gridseal(&["completions", "fish"]), 0, &["complete -c gridseal"]);
+    assert_says(
+        gridseal(&["completions", "zsh"]),
+        0,
+        &[phrase!("#compdef gridseal")],
+    );
+    assert_says(
+        gridseal(&["completions", "fish"]),
+        0,
+        &[phrase!("complete -c gridseal")],
+    );
     assert_says(gridseal(&["completions", "csh"]), 2, &["bash"]);
 }

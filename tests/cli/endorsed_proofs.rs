@@ -1,5 +1,6 @@
 //! After a change of keys, the proof of a seal still verifies with nothing but the genesis.
 
+use phrases::phrase;
 use serde_json::{Value, json};
 
 use super::bill::{admin, assert_says, renew_key, verify};
@@ -23,15 +24,19 @@ fn a_seals_proof_links_a_new_key_to_the_genesis_and_nothing_else_does() {
         verify(&cluster, &["proofs.json"])
     };
     // The only voter can't endorse its own new key.
-    let remedy = ["not on your list", "member endorse", "keys voters"];
+    let remedy = [
+        phrase!("not on your list"),
+        "member endorse",
+        phrase!("keys voters"),
+    ];
     assert_says(check(&[&proof(2)]), 1, &remedy);
 
     assert_says(admin(&cluster, &["member", "endorse"]), 0, &[]);
     let (old, new) = (proof(1), proof(2));
     assert!(old.get("links").is_none(), "{old}");
-    assert_says(check(&[&old]), 0, &["keys on your list"]);
-    assert_says(check(&[&new]), 0, &["VALID", "traced to your genesis"]);
-    assert_says(check(&[&old, &new, &new]), 0, &["all 3 seals"]);
+    assert_says(check(&[&old]), 0, &[phrase!("keys on your list")]);
+    assert_says(check(&[&new]), 0, &["VALID", phrase!("traced to your genesis")]);
+    assert_says(check(&[&old, &new, &new]), 0, &[phrase!("all 3 seals")]);
 
     let with = |pointer: &str, value: Value| {
         let mut changed = new.clone();
@@ -40,17 +45,21 @@ fn a_seals_proof_links_a_new_key_to_the_genesis_and_nothing_else_does() {
         check(&[&new, &changed])
     };
     assert_says(with("/links/endorsements", json!([])), 1, &remedy);
-    assert_says(with("/seal/energy_in", json!(1)), 1, &["path does not lead"]);
+    assert_says(
+        with("/seal/energy_in", json!(1)),
+        1,
+        &[phrase!("path does not lead")],
+    );
     assert_says(
         with("/certificate/signatures", json!([])),
         1,
-        &["0 of 1 voters signed"],
+        &[phrase!("0 of 1 voters signed")],
     );
     let endorsement = new["links"]["endorsements"][0].as_str().expect("an endorsement");
     assert_says(
         with("/links/endorsements/0", json!(endorsement[..40])),
         1,
-        &["damaged"],
+        &[phrase!("damaged")],
     );
     for place in (0..endorsement.len() - 1).step_by(23) {
         let mut changed = endorsement.to_owned();

@@ -1,6 +1,7 @@
 //! `gridseal break` and `/api/break`: the cluster survives injected faults, and unauthorized clients can't
 //! inject any.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::up::{UpDirectory, UpProcess};
@@ -15,7 +16,7 @@ fn begin() -> (UpDirectory, UpProcess) {
 fn begin_with(nodes: u64) -> (UpDirectory, UpProcess) {
     let place = UpDirectory::with_nodes(nodes);
     let mut up = place.start(&["--no-demo"]);
-    up.until("Ctrl-C stops the nodes");
+    up.until(phrase!("Ctrl-C stops the nodes"));
     (place, up)
 }
 
@@ -66,14 +67,14 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
     };
 
     for (epoch, harm) in [(1, "cut"), (2, "deaf"), (3, "mute")] {
-        assert!(broken(&[harm, "3"]).contains(&format!("Node 3 has injected faults: {harm}.")));
+        assert!(broken(&[harm, "3"]).says(phrase!("Node 3 has injected faults: {harm}.", harm)));
         eventually("node 3 has no majority", SOON, || {
             (status(&place, 3)["majority"] == false).then_some(())
         });
         work(&place, 1, epoch);
         if harm == "cut" {
             eventually("node 3 is named as behind", SOON, || {
-                broken(&[]).contains("Node 3 is behind").then_some(())
+                broken(&[]).says(phrase!("Node 3 is behind")).then_some(())
             });
         }
         let mended = broken(&["mend", "3"]);
@@ -85,15 +86,21 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
 
     let said = broken(&["kill", "2"]);
     assert!(status(&place, 2).is_null());
-    assert!(said.contains(&format!("same on nodes {without_2}")), "{said}");
+    assert!(
+        said.says(phrase!("same on nodes {without_2}", without_2)),
+        "{said}"
+    );
     work(&place, 1, 4);
     broken(&["slow", "3"]);
     work(&place, 1, 5);
     let others = Vec::from_iter((3..=nodes).map(|node| node.to_string()));
     let others = Vec::from_iter(others.iter().map(String::as_str));
-    for (last, refusal) in [("1", "must keep running"), ("9", "there is no node 9")] {
+    for (last, refusal) in [
+        ("1", phrase!("must keep running")),
+        ("9", phrase!("there is no node 9")),
+    ] {
         let Output { code, stderr, .. } = breaks(&place, &[&["stop"], &others[..], &[last]].concat());
-        assert!(code == 1 && stderr.contains(refusal), "{stderr}");
+        assert!(code == 1 && stderr.says(refusal), "{stderr}");
         assert!(!status(&place, 3).is_null(), "a refused command stops no node");
     }
     broken(&[&["stop", "2"], &others[..]].concat());
@@ -103,8 +110,11 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
     let faults = Request::get(&place.api(1), "/api/break").outcome().ok();
     assert_eq!(faults.get("stopping"), None, "all stopped nodes have exited");
     let Output { code, stderr, .. } = breaks(&place, &["stop", "1"]);
-    assert!(code == 1 && stderr.contains("the last one running"), "{stderr}");
-    assert!(broken(&["mend"]).starts_with("No faults are injected"));
+    assert!(
+        code == 1 && stderr.says(phrase!("the last one running")),
+        "{stderr}"
+    );
+    assert!(broken(&["mend"]).says_first(phrase!("No faults are injected")));
 
     broken(&["wrong", "2"]);
     eventually("node 2 computes wrongly", SOON, || {
@@ -115,13 +125,16 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
     });
     eventually("node 2 isn't said to agree", SOON, || {
         broken(&[])
-            .contains(&format!("same on nodes {without_2}. Node 2 has an alarm"))
+            .says(phrase!(
+                "same on nodes {without_2}. Node 2 has an alarm",
+                without_2
+            ))
             .then_some(())
     });
     broken(&["mend", "2"]);
     eventually("all agree", SOON, || {
         let said = broken(&[]);
-        (said.contains("No faults are injected") && said.contains(&all_agree)).then_some(())
+        (said.says(phrase!("No faults are injected")) && said.contains(&all_agree)).then_some(())
     });
 }
 
@@ -129,14 +142,15 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
 fn the_leader_can_be_named_and_mend_alone_clears_every_kind_of_fault() {
     let (place, _up) = begin();
     let Output { code, stderr, .. } = breaks(&place, &["cut"]);
-    assert!(code == 2 && stderr.contains("needs a node"), "{stderr}");
+    assert!(code == 2 && stderr.says(phrase!("needs a node")), "{stderr}");
     let said = eventually("the leader is cut off", SOON, || {
         let Output { code, stdout, .. } = breaks(&place, &["cut", "leader"]);
         (code == 0).then_some(stdout)
     });
     let names = |node: &usize| {
-        said.starts_with(&format!(
-            "The leader was node {node}.\nNode {node} has injected faults: cut."
+        said.says_first(phrase!(
+            "The leader was node {node}.\nNode {node} has injected faults: cut.",
+            node
         ))
     };
     let cut = (1..=3).find(names).unwrap_or_else(|| panic!("{said}"));
@@ -171,7 +185,7 @@ fn a_call_back_gets_round_no_broken_link() {
         eventually("node 3 is named as behind", SOON, || {
             breaks(&place, &[])
                 .stdout
-                .contains("Node 3 is behind")
+                .says(phrase!("Node 3 is behind"))
                 .then_some(())
         });
         assert_eq!(status(&place, 3)["applied"], applied, "{harm}");
@@ -202,7 +216,7 @@ fn neither_foreign_pages_nor_foreign_names_break_anything() {
     // A name that its owner has pointed at this machine: to the browser it is one origin.
     assert_refused(ask("host", "evil.example:3000"), "unbreakable");
     let said = breaks(&place, &[]).stdout;
-    assert!(said.contains("No faults are injected"), "{said}");
+    assert!(said.says(phrase!("No faults are injected")), "{said}");
     assert_eq!(
         ask("origin", &format!("http://{}", place.api(1))).status,
         200,
@@ -214,10 +228,10 @@ fn neither_foreign_pages_nor_foreign_names_break_anything() {
 fn no_cluster_but_one_for_development_can_be_broken() {
     let place = UpDirectory::in_production();
     let mut up = place.start(&["--no-demo"]);
-    up.until("Ctrl-C stops the nodes");
+    up.until(phrase!("Ctrl-C stops the nodes"));
     let Output { code, stderr, .. } = breaks(&place, &["cut", "3"]);
     assert!(
-        code == 1 && stderr.contains("only a development cluster"),
+        code == 1 && stderr.says(phrase!("only a development cluster")),
         "{stderr}"
     );
 }
@@ -243,7 +257,7 @@ fn a_lost_response_is_booked_once_and_a_delay_shows_in_the_status() {
 
     let Output { stdout, stderr, .. } = breaks(&place, &["delay", "3", "1", "--ms", "70"]);
     assert!(
-        stdout.contains("between nodes 1 and 3 take 70 ms longer"),
+        stdout.says(phrase!("between nodes 1 and 3 take 70 ms longer")),
         "{stdout}{stderr}"
     );
     eventually("node 1 measures the delay", SOON, || {
@@ -252,12 +266,12 @@ fn a_lost_response_is_booked_once_and_a_delay_shows_in_the_status() {
     assert!(
         breaks(&place, &["cut", "3", "--ms", "70"])
             .stderr
-            .contains("only a delay")
+            .says(phrase!("only a delay"))
     );
     assert!(
         breaks(&place, &["mend", "1"])
             .stdout
-            .contains("No faults are injected")
+            .says(phrase!("No faults are injected"))
     );
 }
 
@@ -287,6 +301,6 @@ fn only_a_development_cluster_relays_calls_and_no_write_that_its_page_lacks() {
 
     let production = UpDirectory::in_production();
     let mut up = production.start(&["--no-demo"]);
-    up.until("Ctrl-C stops the nodes");
+    up.until(phrase!("Ctrl-C stops the nodes"));
     assert_eq!(code(relay(&production, 2, "contract.list")), 403);
 }

@@ -2,6 +2,7 @@
 //! mistakes.
 
 use local_cluster::{NodeAddresses, cluster_file};
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::up::UpDirectory;
@@ -40,10 +41,13 @@ fn call_takes_units_and_notes_lost_fractions_and_uncovered_epochs() {
     );
 
     let Output { code, stderr, .. } = run(&format!("call {set} meterId=ann epoch=last drawn=20ct"));
-    assert!(code == 2 && stderr.contains("expected an energy"), "{stderr}");
+    assert!(
+        code == 2 && stderr.says(phrase!("expected an energy")),
+        "{stderr}"
+    );
     let notes = run(&format!("call {set} meterId=ann epoch={epoch} drawn=0.4")).stderr;
     assert!(
-        notes.contains("rounded to 0") && notes.contains("drawn=0.4kWh"),
+        notes.says(phrase!("rounded to 0")) && notes.contains("drawn=0.4kWh"),
         "{notes}"
     );
     let rows =
@@ -57,12 +61,12 @@ fn call_takes_units_and_notes_lost_fractions_and_uncovered_epochs() {
             &format!("@{}", file.display()),
         ])
         .stderr;
-    assert!(notes.contains("in 1 of 3 items"), "{notes}");
+    assert!(notes.says(phrase!("in 1 of 3 items")), "{notes}");
 
     call(&format!("balancing.sealEpoch epoch={epoch}"));
     let notes = call(add).stderr;
     assert!(
-        notes.contains(&format!("doesn't cover epoch {epoch} ")),
+        notes.says(phrase!("doesn't cover epoch {epoch} ", epoch)),
         "{notes}"
     );
     let dated = format!("{add} valid_from={epoch} valid_until={epoch}");
@@ -86,7 +90,7 @@ fn a_write_with_an_idempotency_key_needs_a_fixed_epoch() {
     let mut suggested = Vec::new();
     for option in ["--idempotency-key", "--key"] {
         let Output { code, stderr, .. } = run(&format!("{add} epoch=last {option} once"));
-        assert!(code == 2 && stderr.contains("another epoch"), "{stderr}");
+        assert!(code == 2 && stderr.says(phrase!("another epoch")), "{stderr}");
         suggested.extend(stderr.split_whitespace().next_back().map(str::to_owned));
     }
     assert!(!run("call asset.find").stdout.contains("\"ann\""));
@@ -119,7 +123,7 @@ fn the_help_of_an_action_lists_its_parameters_without_a_cluster() {
     assert!(gridseal(&["call", "--help"]).stdout.contains("--idempotency-key"));
     let Output { code, stderr, .. } = gridseal(&["call", "contract.ad", "-h"]);
     assert!(
-        code == 2 && stderr.contains("did you mean contract.add?"),
+        code == 2 && stderr.says(phrase!("did you mean contract.add?")),
         "{stderr}"
     );
 }
@@ -153,13 +157,13 @@ fn gate_missing_and_additional_nodes_are_explained() {
     );
     let said = up(3).stderr;
     assert!(
-        said.contains("has 5 voters") && said.contains("4, 5") && said.contains("--cluster"),
+        said.says(phrase!("has 5 voters")) && said.contains("4, 5") && said.contains("--cluster"),
         "{said}"
     );
 
     // Three of five nodes can seal, but a certificate needs four.
     let mut running = place.start(&["--no-demo"]);
-    running.until("Ctrl-C stops the nodes");
+    running.until(phrase!("Ctrl-C stops the nodes"));
     let run = |line: &str| {
         gridseal(
             &line

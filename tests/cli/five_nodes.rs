@@ -1,5 +1,6 @@
 //! Clusters of `gridseal up` with more than three nodes, and commands that run beside them without options.
 
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 
 use super::up::{UpDirectory, UpProcess};
@@ -8,7 +9,7 @@ use crate::common::eventually;
 
 fn start(place: &UpDirectory, line: &str) -> UpProcess {
     let mut up = place.start_inside(line);
-    up.until("Ctrl-C stops the nodes");
+    up.until(phrase!("Ctrl-C stops the nodes"));
     up
 }
 
@@ -22,7 +23,7 @@ fn says(place: &UpDirectory, line: &str, expected: i32, parts: &[&str]) -> Strin
             let output = place.run_inside(line);
             let said = output.text();
             println!("{line}: {} {said}", output.code);
-            (output.code == expected && parts.iter().all(|part| said.contains(part))).then_some(said)
+            (output.code == expected && parts.iter().all(|part| said.says(part))).then_some(said)
         },
     )
 }
@@ -44,17 +45,17 @@ fn with_two_of_five_cut_off_every_command_names_the_missing_signatures() {
     std::fs::rename(place.path("cluster.toml"), place.path("five.toml")).expect("it is renamed");
     let _up = start(&place, "up --cluster five.toml --data five --no-demo");
     book(&place, 600);
-    let all_agree = "are the same on nodes 1, 2, 3, 4 and 5.\n";
+    let all_agree = phrase!("are the same on nodes 1, 2, 3, 4 and 5.\n");
     says(&place, "break", 0, &[all_agree]);
 
     says(&place, "break cut 4", 0, &[]);
     says(&place, "break cut 5", 0, &[]);
     book(&place, 900);
-    let missing = "it has 3 of 4 signatures, and those of nodes 4 and 5 are missing";
+    let missing = phrase!("it has 3 of 4 signatures, and those of nodes 4 and 5 are missing");
     let behind = [
-        "is the same on nodes 1, 2 and 3.",
-        "Node 4 is behind",
-        "Node 5 is behind",
+        phrase!("is the same on nodes 1, 2 and 3."),
+        phrase!("Node 4 is behind"),
+        phrase!("Node 5 is behind"),
         missing,
     ];
     says(&place, "break", 0, &behind);
@@ -64,7 +65,11 @@ fn with_two_of_five_cut_off_every_command_names_the_missing_signatures() {
         &place,
         "status",
         3,
-        &[missing, "Node 4 has injected faults (cut)", "break mend 5"],
+        &[
+            missing,
+            phrase!("Node 4 has injected faults (cut)"),
+            phrase!("break mend 5"),
+        ],
     );
     assert!(
         !status.contains("firewall") && !status.contains("network"),
@@ -76,7 +81,12 @@ fn with_two_of_five_cut_off_every_command_names_the_missing_signatures() {
         "{status}"
     );
 
-    says(&place, "break mend", 0, &["No faults are injected", all_agree]);
+    says(
+        &place,
+        "break mend",
+        0,
+        &[phrase!("No faults are injected"), all_agree],
+    );
     says(&place, "bill ann --from 7 --to 7 --strict", 0, &["0.900"]);
     assert_eq!(listed_nodes(&place), 5);
 }
@@ -92,21 +102,21 @@ fn the_number_of_nodes_is_given_once_and_kept_with_the_data() {
         &place,
         "up --nodes 5 --no-demo --once",
         2,
-        &["founded with 4", "--data"],
+        &[phrase!("founded with 4"), "--data"],
     );
     says(&place, "up --nodes 0", 2, &["1..=9"]);
 
     let file = place.path("cluster.toml");
     let text = std::fs::read_to_string(&file).expect("the cluster file");
     std::fs::write(&file, format!("{text}\n[actors]\nbalancing = 0\n")).expect("a stated default");
-    let said = says(&place, "up --no-demo --once", 0, &["4 nodes are ready"]);
-    assert!(!said.contains("isn't used"), "{said}");
+    let said = says(&place, "up --no-demo --once", 0, &[phrase!("4 nodes are ready")]);
+    assert!(said.omits(phrase!("isn't used")), "{said}");
 
     std::fs::write(file, text + "\n[actors]\nbalancing = 3\n").expect("an edit");
     let parts = [
-        "4 nodes are ready",
-        "cluster.toml has other options",
-        "changes in data/nodes.toml",
+        phrase!("4 nodes are ready"),
+        phrase!("cluster.toml has other options"),
+        phrase!("changes in data/nodes.toml"),
     ];
     says(&place, "up --nodes 4 --no-demo --once", 0, &parts);
 }
@@ -131,13 +141,16 @@ fn a_command_on_the_data_directory_follows_up_or_says_that_it_does_not() {
     says(&place, "audit", 2, &["trial/genesis.json"]);
 
     says(&place, "keys init --no-log", 0, &[]);
-    let warning = "For that cluster, add --data trial";
+    let warning = phrase!("For that cluster, add --data trial");
     for command in ["audit", "log"] {
         says(
             &place,
             command,
             2,
-            &["Using trial/genesis.json", "gridseal: trial/genesis.json"],
+            &[
+                phrase!("Using trial/genesis.json"),
+                phrase!("gridseal: trial/genesis.json"),
+            ],
         );
         for option in [
             "--data data",
@@ -148,18 +161,33 @@ fn a_command_on_the_data_directory_follows_up_or_says_that_it_does_not() {
                 &place,
                 &format!("{command} {option}"),
                 2,
-                &["gridseal: data/genesis.json"],
+                &[phrase!("gridseal: data/genesis.json")],
             );
         }
     }
-    says(&place, "log --from friday", 2, &["gridseal: data/genesis.json"]);
-    says(&place, "audit --from friday", 2, &["belongs to another cluster"]);
+    says(
+        &place,
+        "log --from friday",
+        2,
+        &[phrase!("gridseal: data/genesis.json")],
+    );
+    says(
+        &place,
+        "audit --from friday",
+        2,
+        &[phrase!("belongs to another cluster")],
+    );
     for line in ["keys show", "keys new --id 2", "keys renew --id 1"] {
         says(&place, line, 0, &[warning]);
         let said = says(&place, &format!("{line} --data ./data"), 0, &[]);
-        assert!(!said.contains(warning), "{said}");
+        assert!(said.omits(warning), "{said}");
     }
 
     place.kill(up);
-    says(&place, &format!("{restore} --yes"), 0, &["up --data trial`"]);
+    says(
+        &place,
+        &format!("{restore} --yes"),
+        0,
+        &[phrase!("up --data trial`")],
+    );
 }

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use jiff::{SignedDuration, Timestamp};
+use phrases::{Says as _, phrase};
 
 use super::up::UpDirectory;
 use crate::common::installed;
@@ -49,7 +50,7 @@ fn gate_the_examples_of_gridseal_work_in_order() {
         fs::write(place.path(file), values).expect("a file");
     }
     let mut up = place.start_inside("up --no-demo");
-    up.lines_until("Ctrl-C stops the nodes");
+    up.lines_until(phrase!("Ctrl-C stops the nodes"));
     shell(
         &directory,
         "gridseal ppa add sun --seller roof --buyer ann --energy 5kWh --price 20ct --from 2025-06-01",
@@ -74,15 +75,15 @@ fn gate_the_examples_of_gridseal_work_in_order() {
     for (command, expected) in [
         ("book", "0.6 kWh"),
         ("import", "mill"),
-        ("seal", "1 of 1 epochs"),
-        ("bill", "due: 0.12"),
-        ("invoice", "Invoice 14 for 12.04 EUR"),
+        ("seal", phrase!("1 of 1 epochs")),
+        ("bill", phrase!("due: 0.12")),
+        ("invoice", phrase!("Invoice 14 for 12.04 EUR")),
         ("verify", "VALID"),
         ("study", "report"),
-        ("break", "No faults are injected"),
+        ("break", phrase!("No faults are injected")),
     ] {
         let said = run_examples(&directory, &format!("gridseal {command}"));
-        assert!(said.contains(expected), "{command}: {said}");
+        assert!(said.says(expected), "{command}: {said}");
     }
 }
 

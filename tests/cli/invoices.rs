@@ -6,6 +6,7 @@ use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread::{self, JoinHandle};
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::bill::assert_says;
@@ -116,27 +117,27 @@ fn each_correction_is_billed_once_and_old_invoices_stay_as_they_were() {
     assert_says(
         bill(&cluster, "2016-01 --final"),
         0,
-        &["ann 1.000 0.000 0.00 1.00"],
+        &[phrase!("ann 1.000 0.000 0.00 1.00")],
     );
     book(&cluster, NOON[0], &[("flat", 2000)]);
     assert_says(
         bill(&cluster, "2016-02 --final"),
         0,
-        &["ann 1.000 0.000 1.00 2.00"],
+        &[phrase!("ann 1.000 0.000 1.00 2.00")],
     );
     book(&cluster, NOON[0], &[("flat", 5000)]);
     assert_says(
         bill(&cluster, "2016-03 --final"),
         0,
-        &["ann 1.000 0.000 3.00 4.00"],
+        &[phrase!("ann 1.000 0.000 3.00 4.00")],
     );
     let march = verify(&cluster, "invoices/2016-03/2016-03-0001-ann.proof.json");
     assert_says(
         march,
         0,
         &[
-            "January 2016, amending no. 2016-01-0001:",
-            "10 January 2016 3.000 1.00 per kWh 0 % 3.00",
+            phrase!("January 2016, amending no. 2016-01-0001:"),
+            phrase!("10 January 2016 3.000 1.00 per kWh 0 % 3.00"),
         ],
     );
 
@@ -151,7 +152,7 @@ fn each_correction_is_billed_once_and_old_invoices_stay_as_they_were() {
     assert_says(
         bill(&cluster, "2016-04 --final"),
         0,
-        &["ann 0.000 0.000 -0.70 -0.70"],
+        &[phrase!("ann 0.000 0.000 -0.70 -0.70")],
     );
 
     cluster.kill9(1);
@@ -159,22 +160,22 @@ fn each_correction_is_billed_once_and_old_invoices_stay_as_they_were() {
     assert_says(
         bill(&cluster, "2016-01 --final"),
         1,
-        &["already billed, in run 1"],
+        &[phrase!("already billed, in run 1")],
     );
     // Other contents would be refused.
     for month in ["2016-01", "2016-02", "2016-03"] {
-        assert_says(bill(&cluster, month), 0, &["was billed earlier"]);
+        assert_says(bill(&cluster, month), 0, &[phrase!("was billed earlier")]);
     }
     edit(&cluster, "community.toml", "Old Lane", "New Lane");
     assert_says(
         bill(&cluster, "2016-01"),
         2,
-        &["ann.html: it exists with other contents"],
+        &[phrase!("ann.html: it exists with other contents")],
     );
     assert_says(
         bill(&cluster, "2016-01 --force"),
         0,
-        &["ann 1.000 0.000 0.00 1.00"],
+        &[phrase!("ann 1.000 0.000 0.00 1.00")],
     );
     assert!(read(&cluster, &format!("{ANN}.html")).contains("New Lane"));
     assert_eq!((runs(&cluster), files(&cluster, "invoices")), (4, 4));
@@ -188,8 +189,8 @@ fn missing_values_stop_a_final_run_or_are_named_and_billed_later() {
         book(&cluster, epoch, values);
     }
     let gaps = [
-        "meter pump of ann lacks values on 2016-01-10 (1 quarter-hour)",
-        "meter roof of roof",
+        phrase!("meter pump of ann lacks values on 2016-01-10 (1 quarter-hour)"),
+        phrase!("meter roof of roof"),
     ];
     assert_says(bill(&cluster, "2016-01 --final"), 1, &gaps);
     assert_says(
@@ -208,28 +209,30 @@ fn missing_values_stop_a_final_run_or_are_named_and_billed_later() {
     assert_says(
         verify(&cluster, "invoices/2016-01-draft"),
         2,
-        &["Drafts have no proofs"],
+        &[phrase!("Drafts have no proofs")],
     );
 
-    let billed = ["ann 1.300 0.000 0.00 1.30 ben 0.700 0.000 0.00 0.70", gaps[0]];
+    let billed = [
+        phrase!("ann 1.300 0.000 0.00 1.30 ben 0.700 0.000 0.00 0.70"),
+        gaps[0],
+    ];
     assert_says(bill(&cluster, "2016-01 --final --allow-missing"), 0, &billed);
-    assert!(
-        read(&cluster, &format!("{ANN}.html"))
-            .contains("meter pump are missing and count as zero: 10 January 2016")
-    );
+    assert!(read(&cluster, &format!("{ANN}.html")).says(phrase!(
+        "meter pump are missing and count as zero: 10 January 2016"
+    )));
     let ben = read(&cluster, "invoices/2016-01/2016-01-0002-ben.html");
-    assert!(ben.contains("other members' meters are missing") && !ben.contains("pump"));
+    assert!(ben.says(phrase!("other members' meters are missing")) && !ben.contains("pump"));
     assert_says(
         verify(&cluster, "invoices/2016-01 --json"),
         0,
-        &["values were missing", "\"complete\": false"],
+        &[phrase!("values were missing"), "\"complete\": false"],
     );
 
     // With all values, a month costs Ann 2.40 and Ben 0.60.
     for epoch in (NOON[0]..NOON[0] + 3).chain(NOON[1]..NOON[1] + 3).skip(1) {
         book(&cluster, epoch, &values);
     }
-    let billed = ["ann 2.400 0.000 1.10 3.50 ben 0.600 0.000 -0.10 0.50"];
+    let billed = [phrase!("ann 2.400 0.000 1.10 3.50 ben 0.600 0.000 -0.10 0.50")];
     assert_says(bill(&cluster, "2016-02 --final"), 0, &billed);
 }
 
@@ -245,15 +248,16 @@ fn registers_that_are_declared_late_reveal_gaps_and_leave_old_invoices_alone() {
         "id = 'ben',",
         "id = 'ben', registers = 0,",
     );
-    assert_says(apply(), 2, &["ben can't have 0 registers"]);
+    assert_says(apply(), 2, &[phrase!("ben can't have 0 registers")]);
     edit(&cluster, "community.toml", "registers = 0", "registers = 2");
-    assert_says(apply(), 0, &["ben with 2 registers"]);
-    let gaps = [
-        "meter ben of ben lacks values on 2016-01-10",
-        "meter ben of ben lacks values on 2016-02-10",
-    ];
-    assert_says(bill(&cluster, "2016-02 --final"), 1, &gaps);
-    assert_says(bill(&cluster, "2016-01"), 0, &["was billed earlier"]);
+    assert_says(apply(), 0, &[phrase!("ben with 2 registers")]);
+    let gaps = ["2016-01-10", "2016-02-10"].map(|day| {
+        json!({"name": "missing-values", "meter": "ben", "member": "ben", "days": [{"day": day, "epochs": 1}]})
+    });
+    bill(&cluster, "2016-02 --final --json")
+        .parse()
+        .assert_stopped_by(&gaps);
+    assert_says(bill(&cluster, "2016-01"), 0, &[phrase!("was billed earlier")]);
 }
 
 #[test]
@@ -263,11 +267,10 @@ fn a_seller_without_feed_in_stops_a_final_run() {
     edit(&cluster, "community.toml", "[sharing]", ppa);
     assert_says(run(&cluster, "community apply"), 0, &[]);
     book(&cluster, NOON[0], &SUNNY);
-    assert_says(
-        bill(&cluster, "2016-01 --final"),
-        1,
-        &["no-feed-in: member ben sells under a PPA"],
-    );
+    let seller = json!({"name": "no-feed-in", "member": "ben"});
+    bill(&cluster, "2016-01 --final --json")
+        .parse()
+        .assert_stopped_by(&[seller]);
     book(&cluster, NOON[0], &[("ben", -500)]);
     assert_says(bill(&cluster, "2016-01 --final"), 0, &[]);
 }
@@ -278,22 +281,22 @@ fn invoices_verify_offline_unless_they_are_edited() {
     book(&cluster, NOON[0], &SUNNY);
     assert_says(bill(&cluster, "2016-01 --final"), 0, &[]);
     let plain = run(&cluster, "bill street/member/ann --month 2016-01");
-    assert!(!plain.stdout.contains("Amount due"), "{plain:?}");
-    assert_says(plain, 0, &["NOT FOR PAYMENT", "gridseal community bill"]);
+    assert!(plain.stdout.omits(phrase!("Amount due")), "{plain:?}");
+    assert_says(plain, 0, &[phrase!("NOT FOR PAYMENT"), "gridseal community bill"]);
     cluster.kill9(1);
 
     let [page, proof] = ["html", "proof.json"].map(|ending| format!("{ANN}.{ending}"));
     let verdict = [
-        "You pay 1.00 EUR",
-        "saved you 0.50 EUR",
+        phrase!("You pay 1.00 EUR"),
+        phrase!("saved you 0.50 EUR"),
         "VALID",
-        "The page shows exactly",
+        phrase!("The page shows exactly"),
     ];
     assert_says(verify(&cluster, &format!("{page} {proof}")), 0, &verdict);
     assert_says(
         verify(&cluster, "invoices/2016-01"),
         0,
-        &["these 3 invoices", "the whole run"],
+        &[phrase!("these 3 invoices"), phrase!("the whole run")],
     );
     let text = read(&cluster, &page);
     let (_, body) = text.split_once("<header>").expect("a header");
@@ -317,17 +320,17 @@ fn invoices_verify_offline_unless_they_are_edited() {
     assert_says(
         verify(&cluster, &format!("{page} {roof}")),
         1,
-        &["not the invoice"],
+        &[phrase!("not the invoice")],
     );
     assert_says(
         verify(&cluster, &format!("{page} {proof} {table}")),
         1,
-        &["all invoices"],
+        &[phrase!("all invoices")],
     );
-    assert_says(verify(&cluster, &page), 2, &["no proof"]);
+    assert_says(verify(&cluster, &page), 2, &[phrase!("no proof")]);
     let other = Plan::nodes(1).prepare();
     fs::copy(other.path("data/genesis.json"), cluster.path("data/genesis.json")).expect("a copy");
-    assert_says(verify(&cluster, &proof), 1, &["but the genesis"]);
+    assert_says(verify(&cluster, &proof), 1, &[phrase!("but the genesis")]);
 }
 
 /// A request that a proxy holds back.
@@ -421,19 +424,19 @@ fn gate_a_final_run_is_recorded_once_whenever_the_leader_is_killed() {
         }
         cluster.kill9(leader);
         let ann = if month < 4 {
-            "ann 1.000 0.000 0.00 1.00"
+            phrase!("ann 1.000 0.000 0.00 1.00")
         } else {
-            "ann 0.000 0.000 0.00 0.00"
+            phrase!("ann 0.000 0.000 0.00 0.00")
         };
         assert_says(
             billing.join().expect("it ends"),
             0,
-            &[ann, &format!("Billed 2016-0{month} in run {month}")],
+            &[ann, phrase!("Billed 2016-0{month} in run {month}", month)],
         );
         assert_says(
             verify(&cluster, &format!("invoices/2016-0{month}")),
             0,
-            &["the whole run"],
+            &[phrase!("the whole run")],
         );
         cluster.restart(leader);
         assert_eq!(runs(&cluster), month);
@@ -450,10 +453,18 @@ fn of_two_signed_runs_for_one_month_only_the_first_is_billed() {
         &format!("community bill --month 2016-01 --final --out slower --node {proxy}"),
     );
     let request = held.recv_timeout(SOON).expect("a signed run");
-    assert_says(bill(&cluster, "2016-01 --final"), 0, &["Billed 2016-01 in run 1"]);
+    assert_says(
+        bill(&cluster, "2016-01 --final"),
+        0,
+        &[phrase!("Billed 2016-01 in run 1")],
+    );
     drop(held);
     request.send_to(&request.node);
-    assert_says(slower.join().expect("it ends"), 1, &["already billed, in run 1"]);
+    assert_says(
+        slower.join().expect("it ends"),
+        1,
+        &[phrase!("already billed, in run 1")],
+    );
     assert_eq!((runs(&cluster), files(&cluster, "slower")), (1, 0));
 }
 

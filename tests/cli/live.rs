@@ -1,6 +1,7 @@
 //! `gridseal up --live` and `/api/live`: resuming, faults, the size limit and refusals. Also
 //! `gridseal up --market`.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::up::{UpDirectory, UpProcess};
@@ -13,7 +14,7 @@ const FIRST: u64 = 1_627_964;
 
 fn start(place: &UpDirectory, more: &[&str]) -> UpProcess {
     let mut up = place.start(&[&["--demo-epochs", "4"], more].concat());
-    up.until("Ctrl-C stops the nodes");
+    up.until(phrase!("Ctrl-C stops the nodes"));
     up
 }
 
@@ -53,7 +54,7 @@ fn traded(status: &Value) -> u64 {
 fn assert_refused(place: &UpDirectory, reason: &str) {
     let refusal = switch(place, true);
     let message = refusal.body["error"]["message"].as_str().unwrap_or_default();
-    assert!(refusal.status == 403 && message.contains(reason), "{refusal:?}");
+    assert!(refusal.status == 403 && message.says(reason), "{refusal:?}");
 }
 
 /// Asserts that the first meter has the data's value, once, in each of so many live epochs.
@@ -100,10 +101,10 @@ fn it_resumes_beside_automatic_sealing_and_stops_at_its_limit() {
     let Output { code, stdout, stderr } =
         place.up(&["--demo-epochs", "4", "--live", "--live-epochs", "4", "--once"]);
     assert_eq!(code, 0, "{stdout}{stderr}");
-    assert!((stdout + &stderr).contains("stopped at its limit of 4 epochs"));
+    assert!((stdout + &stderr).says(phrase!("stopped at its limit of 4 epochs")));
 
     let _up = start(&place, &["--no-demo", "--live-epochs", "4"]);
-    assert_refused(&place, "limit of 4 epochs");
+    assert_refused(&place, phrase!("limit of 4 epochs"));
     assert_booked_once(&place, 4);
     let newest = call(
         &place,
@@ -141,7 +142,7 @@ fn it_follows_the_majority_and_waits_without_one() {
     assert!(
         waiting["message"]
             .as_str()
-            .is_some_and(|said| said.contains("no node has a majority"))
+            .is_some_and(|said| said.says(phrase!("no node has a majority")))
     );
     harm(&place, "mend", leader);
     harm(&place, "mend", second);
@@ -155,7 +156,7 @@ fn it_follows_the_majority_and_waits_without_one() {
     call(&place, 1, "balancing.addSettlement", &own);
     let stopped = until(&place, "it stops", |status| status["state"] == "unavailable");
     assert_eq!(traded(&stopped), taken - FIRST);
-    assert_refused(&place, &format!("data of its own in epoch {taken}"));
+    assert_refused(&place, phrase!("data of its own in epoch {taken}", taken));
     assert_eq!(
         call(&place, 1, "balancing.epoch", &json!({"epoch": taken}))["seals"],
         0
@@ -174,20 +175,20 @@ fn it_follows_the_majority_and_waits_without_one() {
 fn a_cluster_with_its_own_data_is_refused_and_left_alone() {
     let place = UpDirectory::new();
     let up = start(&place, &["--no-demo"]);
-    assert_refused(&place, "continues the demonstration");
+    assert_refused(&place, phrase!("continues the demonstration"));
     call(&place, 1, "asset.upsert", &json!({"assetId": "roof"}));
     place.kill(up);
 
     let Output { code, stdout, stderr } = place.up(&["--demo-epochs", "4", "--live"]);
     assert!(
-        code == 2 && stderr.contains("data of its own, such as the asset \"roof\""),
+        code == 2 && stderr.says(phrase!("data of its own, such as the asset \"roof\"")),
         "{code} {stderr}"
     );
     assert!(!stdout.contains("tutorial"), "the demonstration ran: {stdout}");
 
     let Output { code, stderr, .. } = UpDirectory::in_production().up(&["--no-demo", "--live"]);
     assert!(
-        code == 2 && stderr.contains("only a development cluster"),
+        code == 2 && stderr.says(phrase!("only a development cluster")),
         "{code} {stderr}"
     );
 }
@@ -200,10 +201,10 @@ fn the_market_demonstration_settles_an_interrupted_run_and_leaves_an_agents_orde
     let arguments = ["--market", "--agent", "House_07"];
     // When a clearing is printed, its epoch hasn't been metered yet.
     let mut interrupted = place.start(&arguments);
-    interrupted.until("19 members ordered");
+    interrupted.until(phrase!("19 members ordered"));
     place.kill(interrupted);
     let mut up = place.start(&[&arguments[..], &["--live-epochs", "1"]].concat());
-    up.until("has stopped trading at its limit");
+    up.until(phrase!("has stopped trading at its limit"));
 
     let fills = |house: &str| {
         let fills = call(
@@ -238,11 +239,11 @@ fn the_market_demonstration_refuses_an_unknown_house_and_a_cluster_with_long_epo
     let place = UpDirectory::new();
     assert_eq!(place.up(&["--no-demo", "--once"]).code, 0);
     for (more, reason) in [
-        ("--agent=House_21", "expected House_01 to House_20"),
-        ("--rules=3", "rules 4 or later"),
-        ("--once", "has 900 s; choose a new directory with --data"),
+        ("--agent=House_21", phrase!("expected House_01 to House_20")),
+        ("--rules=3", phrase!("rules 4 or later")),
+        ("--once", phrase!("has 900 s; choose a new directory with --data")),
     ] {
         let Output { code, stderr, .. } = place.up(&["--market", more]);
-        assert!(code == 2 && stderr.contains(reason), "{stderr}");
+        assert!(code == 2 && stderr.says(reason), "{stderr}");
     }
 }

@@ -4,6 +4,7 @@
 use std::fs::{self, File};
 use std::process::Child;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::bill::{assert_says, path};
@@ -85,7 +86,7 @@ impl Follower {
                 .spawn()
                 .expect("it starts"),
         );
-        await_text(cluster, "followed", "founded");
+        await_text(cluster, "followed", phrase!("founded"));
         follower
     }
 }
@@ -104,7 +105,7 @@ fn read(cluster: &Cluster, file: &str) -> String {
 #[track_caller]
 fn await_text(cluster: &Cluster, file: &str, text: &str) {
     eventually(&format!("{file} has {text:?}"), SOON, || {
-        read(cluster, file).contains(text).then_some(())
+        read(cluster, file).says(text).then_some(())
     });
 }
 
@@ -142,16 +143,18 @@ fn actions_are_worded_marked_and_found_by_their_effects() {
     run(cluster, "book quarry --fed-in 0kWh --at 2020-01-01T00:00");
     let table = log(cluster, &["--zone", "Asia/Tokyo"]);
     for part in [
-        "Book 0 kWh as feed-in for quarry at 2020-01-01 09:00.\n",
+        phrase!("Book 0 kWh as feed-in for quarry at 2020-01-01 09:00.\n"),
         " JST  signer   action\n",
-        "gateway  Book 1.5 kWh fed in by roof at 2020-01-01 09:00.\n",
-        "REFUSED (unknown_contract): Cancel the contract `moon`.\n",
-        "REPEATED: Book 2 values of `a. b` from 1970-01-01 09:15 until 1970-01-01 09:45: 0.3 kWh drawn and 0.05 kWh fed in.\n",
-        "Seal from 1970-01-01 09:15 until 1970-01-01 09:45. Made 2 seals; PPAs delivered 0 kWh.\n",
+        phrase!("gateway  Book 1.5 kWh fed in by roof at 2020-01-01 09:00.\n"),
+        phrase!("REFUSED (unknown_contract): Cancel the contract `moon`.\n"),
+        phrase!(
+            "REPEATED: Book 2 values of `a. b` from 1970-01-01 09:15 until 1970-01-01 09:45: 0.3 kWh drawn and 0.05 kWh fed in.\n"
+        ),
+        phrase!("Seal from 1970-01-01 09:15 until 1970-01-01 09:45. Made 2 seals; PPAs delivered 0 kWh.\n"),
     ] {
-        assert!(table.contains(part), "{part}{table}");
+        assert!(table.says(part), "{part}{table}");
     }
-    assert!(!table.contains("is certified") && log(cluster, &["--all"]).contains("is certified"));
+    assert!(table.omits(phrase!("is certified")) && log(cluster, &["--all"]).says(phrase!("is certified")));
 }
 
 #[test]
@@ -164,10 +167,10 @@ fn all_nodes_and_a_follower_print_the_same_log_after_a_partition() {
     cluster.cut_off(&[isolated]);
     let value = json!({"meterId": "ben", "epoch": 1, "consumption": 700, "label": "l"});
     cluster.settle_and_seal(&[isolated % 3 + 1], &value);
-    await_text(cluster, "notes", "Waiting for the cluster");
+    await_text(cluster, "notes", phrase!("Waiting for the cluster"));
     cluster.heal();
 
-    await_text(cluster, "followed", "Add 0.7 kWh drawn by ben");
+    await_text(cluster, "followed", phrase!("Add 0.7 kWh drawn by ben"));
     // Another election may fall between two reads.
     eventually("all print the same", SOON, || {
         let logs = [1, 2, 3].map(|node| log(cluster, &["--json", "-n", "999", "--node", &cluster.api(node)]));
@@ -195,7 +198,7 @@ fn following_ends_with_a_recovery_and_a_backup_has_the_log() {
         cluster.ok(1, "balancing.addSettlements", &json!(values));
     }
     book(&cluster, "lost", "1kWh");
-    await_text(&cluster, "followed", "drawn by lost");
+    await_text(&cluster, "followed", phrase!("drawn by lost"));
     assert_eq!(cluster.ok(1, "audit.log", &json!({"chunk": 0}))["last"], false);
     assert!(log(&cluster, &["--json", "-n", "999"]).starts_with(&read(&cluster, "followed")));
 
@@ -218,11 +221,11 @@ fn following_ends_with_a_recovery_and_a_backup_has_the_log() {
         follower.0.try_wait().expect("a child")
     });
     assert_eq!(exit.code(), Some(1));
-    assert!(read(&cluster, "notes").contains("the cluster was recovered"));
+    assert!(read(&cluster, "notes").says(phrase!("the cluster was recovered")));
 
     let words_in = |out: String| {
-        let words = ["kept", "lost", "was recovered"].into_iter();
-        Vec::from_iter(words.filter(|word| out.contains(word)))
+        let words = ["kept", "lost", phrase!("was recovered")].into_iter();
+        Vec::from_iter(words.filter(|word| out.says(word)))
     };
     assert_eq!(words_in(log(&cluster, &[])), ["kept", "was recovered"]);
     assert_eq!(words_in(log(&cluster, &["--from", &backup])), ["kept"]);
@@ -234,7 +237,7 @@ fn a_cluster_without_a_log_gets_an_explanation() {
     assert_says(
         cluster.cli(&["log", "--data", &cluster.data()]),
         2,
-        &["doesn't keep its log", "--no-log"],
+        &[phrase!("doesn't keep its log"), "--no-log"],
     );
 }
 
@@ -246,10 +249,10 @@ fn requests_that_made_no_seal_are_shown_only_on_demand() {
 
     let shown = log(&cluster, &[]);
     assert!(
-        shown.contains("Made 2 seals") && !shown.contains("Made no seal"),
+        shown.contains("Made 2 seals") && shown.omits(phrase!("Made no seal")),
         "{shown}"
     );
     for option in ["--all", "--json"] {
-        assert!(log(&cluster, &[option]).contains("Made no seal"));
+        assert!(log(&cluster, &[option]).says(phrase!("Made no seal")));
     }
 }

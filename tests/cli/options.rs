@@ -2,6 +2,8 @@
 
 use std::fs::{self, File};
 
+use phrases::{Says as _, phrase};
+
 use super::ppa::says;
 use super::up::UpDirectory;
 use crate::common::{Output, Plan};
@@ -33,7 +35,7 @@ fn all_commands_read_an_offset_as_a_zone() {
             cluster,
             &format!("bill b{day} --at 2025-07-0{day}T10:00 --wait"),
             0,
-            "due: 0.20",
+            phrase!("due: 0.20"),
         );
     }
 
@@ -43,13 +45,18 @@ fn all_commands_read_an_offset_as_a_zone() {
         0,
         "Etc/GMT-1",
     );
-    says(cluster, "bill b3 --at last --zone UTC+5:30", 2, "whole hours");
+    says(
+        cluster,
+        "bill b3 --at last --zone UTC+5:30",
+        2,
+        phrase!("whole hours"),
+    );
     for command in ["import a.csv", "log", "ppa list", "seal --at last"] {
         says(
             cluster,
             &format!("{command} --zone Berlin"),
             2,
-            "or an offset such as UTC+1",
+            phrase!("or an offset such as UTC+1"),
         );
     }
 }
@@ -74,14 +81,14 @@ fn a_bill_continues_in_the_earlier_zone_and_a_refusal_gives_times() {
         cluster,
         &bill("06", ""),
         0,
-        "2025-06-01 00:00+02:00 to 2025-07-01 00:00+02:00",
+        phrase!("2025-06-01 00:00+02:00 to 2025-07-01 00:00+02:00"),
     );
     says(cluster, &bill("07", " --zone UTC"), 0, "");
     says(
         cluster,
         &bill("08", berlin),
         2,
-        "to 2025-08-01 00:00+00:00, and this one from 2025-08-01 00:00+02:00",
+        phrase!("to 2025-08-01 00:00+00:00, and this one from 2025-08-01 00:00+02:00"),
     );
 
     for line in [bill("07", " --force"), bill("08", berlin)] {
@@ -144,7 +151,7 @@ fn output_to_a_full_disk_is_one_line_of_error() {
         let said = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{said}");
         assert_eq!(
-            said.matches("standard output: No space left").count(),
+            said.times_said(phrase!("standard output: No space left")),
             1,
             "{said}"
         );

@@ -1,6 +1,7 @@
 //! `gridseal ppa` on a development cluster. The guide has the ordinary life of a PPA, and `ppa_offers` those
 //! between two keys.
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::invoices::run;
@@ -14,7 +15,7 @@ pub(super) fn says(cluster: &Cluster, line: &str, code: i32, expected: &str) -> 
         stderr,
     } = run(cluster, line);
     assert!(
-        got == code && format!("{stdout}{stderr}").contains(expected),
+        got == code && format!("{stdout}{stderr}").says(expected),
         "{line}: {got}: {stdout}{stderr}"
     );
     stdout + &stderr
@@ -46,10 +47,10 @@ fn needs_force(cluster: &Cluster, line: &str, reason: &str) {
     let before = history();
     says(cluster, line, 1, reason);
     assert_eq!(history(), before);
-    says(cluster, &format!("{line} --force"), 0, "From ");
+    says(cluster, &format!("{line} --force"), 0, phrase!("From "));
     let after = history();
     assert_ne!(after, before);
-    says(cluster, line, 0, "Nothing was changed");
+    says(cluster, line, 0, phrase!("Nothing was changed"));
     assert_eq!(history(), after);
 }
 
@@ -61,27 +62,50 @@ fn add(id: &str, seller: &str, buyer: &str) -> String {
 fn what_would_undo_an_earlier_decision_needs_force() {
     let cluster = &Plan::nodes(1).start();
     let sun = add("sun", "roof", "ann");
-    says(cluster, &sun.replace("20ct", "20"), 2, "such as 20ct");
-    says(cluster, &sun, 0, "sun delivers");
+    says(cluster, &sun.replace("20ct", "20"), 2, phrase!("such as 20ct"));
+    says(cluster, &sun, 0, phrase!("sun delivers"));
     says(cluster, "ppa change sun --price 1ct --from 2027", 2, "2027-01-01");
     says(cluster, "ppa end sun --from 2028", 2, "2028-01-01");
     says(cluster, &sun.replace("20ct", "21ct"), 1, "ppa change sun");
-    needs_force(cluster, &add("sun@2", "roof", "ann"), "both would deliver");
-    says(cluster, "ppa change sun --price 22ct --from 110", 0, "keep 20 ct");
-    needs_force(cluster, "ppa change sun --energy 2kWh --from 105", "later change");
-    says(cluster, "ppa order roof sun@2 --from 110", 0, "sun@2, sun.");
-    needs_force(cluster, "ppa order roof sun --from 105", "later order");
-    says(cluster, "ppa end sun --from 120", 0, "delivers nothing");
-    needs_force(cluster, "ppa end sun --from 130", "deliver again");
-    says(cluster, "ppa end sun", 0, "Nothing was changed");
-    says(cluster, "ppa change sun --price 1ct", 1, "before this change");
+    needs_force(
+        cluster,
+        &add("sun@2", "roof", "ann"),
+        phrase!("both would deliver"),
+    );
+    says(
+        cluster,
+        "ppa change sun --price 22ct --from 110",
+        0,
+        phrase!("keep 20 ct"),
+    );
+    needs_force(
+        cluster,
+        "ppa change sun --energy 2kWh --from 105",
+        phrase!("later change"),
+    );
+    says(
+        cluster,
+        "ppa order roof sun@2 --from 110",
+        0,
+        phrase!("sun@2, sun."),
+    );
+    needs_force(cluster, "ppa order roof sun --from 105", phrase!("later order"));
+    says(cluster, "ppa end sun --from 120", 0, phrase!("delivers nothing"));
+    needs_force(cluster, "ppa end sun --from 130", phrase!("deliver again"));
+    says(cluster, "ppa end sun", 0, phrase!("Nothing was changed"));
+    says(
+        cluster,
+        "ppa change sun --price 1ct",
+        1,
+        phrase!("before this change"),
+    );
 
     says(cluster, &add("wind", "mill", "ann"), 0, "wind");
     says(cluster, &add("gust", "mill", "ben"), 0, "gust");
     needs_force(
         cluster,
         "ppa order mill gust --from 100",
-        "whether ann buys first",
+        phrase!("whether ann buys first"),
     );
     for (id, owner, partner, direction) in [
         ("a", "barn", "x", "to"),
@@ -96,15 +120,20 @@ fn what_would_undo_an_earlier_decision_needs_force() {
         cluster,
         "ppa order barn b --from 100 --force",
         1,
-        "split the pool",
+        phrase!("split the pool"),
     );
     cluster.ok(
         1,
         "contract.cancel",
         &json!({"contractId": "a", "valid_from": 100}),
     );
-    says(cluster, "ppa order barn b --from 100", 0, "c keeps priority 1");
-    says(cluster, "ppa order barn c", 1, "its buyer owns it");
+    says(
+        cluster,
+        "ppa order barn b --from 100",
+        0,
+        phrase!("c keeps priority 1"),
+    );
+    says(cluster, "ppa order barn c", 1, phrase!("its buyer owns it"));
     cluster.ok(1, "asset.upsert", &json!({"assetId": "elm/community"}));
     says(
         cluster,
@@ -123,25 +152,28 @@ fn an_hour_has_four_quarters_and_its_versions_outlast_a_restart() {
         &cluster,
         &add("band", "desk", "mill").replace("100", &hour),
         0,
-        "until 2025-06-02 15:00 CEST",
+        phrase!("until 2025-06-02 15:00 CEST"),
     );
     let change = "ppa change band --price 30ct --from";
     says(
         &cluster,
         &format!("{change} 2025-06-02T14:30 {zone}"),
         0,
-        "add --from start",
+        phrase!("add --from start"),
     );
     cluster.kill9(1);
     cluster.restart(1);
     let advice = says(&cluster, &format!("{change} start"), 0, " seal --from");
-    assert!(advice.contains("save your next bill in their folder"), "{advice}");
-    says(&cluster, printed(&advice, "seal"), 0, "4 of 4");
+    assert!(
+        advice.says(phrase!("save your next bill in their folder")),
+        "{advice}"
+    );
+    says(&cluster, printed(&advice, "seal"), 0, phrase!("4 of 4"));
     says(
         &cluster,
         "bill mill --from 2025-06-02 --to 2025-06-02 --wait",
         0,
-        "Amount due: 1.20",
+        phrase!("Amount due: 1.20"),
     );
     says(&cluster, "ppa list mill", 0, "band@3");
 }
@@ -163,15 +195,15 @@ fn the_printed_order_gives_a_replacement_the_place_of_the_wrong_ppa() {
             book(cluster, &own(meter), 100, drawn);
         }
         sell("wrong", seller, buyer);
-        assert!(!sell("rival", rival_seller, rival_buyer).contains("that place"));
+        assert!(sell("rival", rival_seller, rival_buyer).omits(phrase!("that place")));
 
         let void = format!("ppa end wrong{case} --from start");
         says(cluster, &format!("ppa end wrong{case}"), 0, &void);
-        says(cluster, &void, 0, "never billed");
+        says(cluster, &void, 0, phrase!("never billed"));
         let advice = sell("right", "roof", "ann");
         assert_eq!(delivered(cluster, &own("right")), Some(0));
 
-        says(cluster, printed(&advice, "ppa order"), 0, "From ");
+        says(cluster, printed(&advice, "ppa order"), 0, phrase!("From "));
         assert_eq!(delivered(cluster, &own("right")), Some(1000));
         assert!(!sell("right", "roof", "ann").contains("ppa order"));
     }
@@ -183,13 +215,13 @@ fn a_new_ppa_names_those_before_it_and_the_advice_puts_it_first() {
     for (meter, drawn) in [("roof", -1000), ("barn", -1000), ("ann", 1000), ("ben", 1000)] {
         book(cluster, meter, 100, drawn);
     }
-    assert!(!says(cluster, &add("dear", "barn", "ann"), 0, "From ").contains("served"));
+    assert!(!says(cluster, &add("dear", "barn", "ann"), 0, phrase!("From ")).contains("served"));
 
     let advice = says(
         cluster,
         &add("cheap", "roof", "ann"),
         0,
-        "cheap is served after dear.",
+        phrase!("cheap is served after dear."),
     );
     assert_eq!(delivered(cluster, "cheap"), Some(0));
     let (_, rest) = advice.split_once("ppa end ID").expect(&advice);
@@ -203,7 +235,7 @@ fn a_new_ppa_names_those_before_it_and_the_advice_puts_it_first() {
         cluster,
         &add("dear2", "barn", "ann"),
         0,
-        "dear2 is served after cheap.",
+        phrase!("dear2 is served after cheap."),
     );
     assert_eq!(delivered(cluster, "cheap"), Some(1000));
 
@@ -211,9 +243,9 @@ fn a_new_ppa_names_those_before_it_and_the_advice_puts_it_first() {
         cluster,
         &add("rest", "roof", "ben"),
         0,
-        "rest is served after cheap.",
+        phrase!("rest is served after cheap."),
     );
-    says(cluster, printed(&advice, "ppa order"), 0, "rest, cheap.");
+    says(cluster, printed(&advice, "ppa order"), 0, phrase!("rest, cheap."));
     assert_eq!(delivered(cluster, "rest"), Some(1000));
 }
 
@@ -242,18 +274,23 @@ fn advice_reaches_the_past_but_only_the_epochs_that_are_affected() {
         "seal --from 1970-01-02T01:00Z --to 1970-01-02T03:00Z"
     );
     assert!(!advice.contains("warning"), "{advice}");
-    assert!(!says(cluster, &add("idle", "shed", "barn"), 0, "From ").contains(" seal "));
+    assert!(!says(cluster, &add("idle", "shed", "barn"), 0, phrase!("From ")).contains(" seal "));
 
     for id in ["sun", "twin"] {
         says(cluster, &add(id, "roof", "ann"), 1, "ppa end sun --from start");
     }
     let undated = add("late", "roof", "cat").replace(" --from 100", "");
-    says(cluster, &undated, 0, "its first day as --from");
+    says(cluster, &undated, 0, phrase!("its first day as --from"));
 
-    says(cluster, &add("rest", "roof", "ben"), 0, "From ");
+    says(cluster, &add("rest", "roof", "ben"), 0, phrase!("From "));
     let advice = says(cluster, "ppa order roof rest --time-zone Asia/Tokyo", 0, "JST");
     assert_eq!(delivered(cluster, "rest"), Some(0));
-    says(cluster, printed(&advice, "ppa order"), 0, "rest, sun, late.");
+    says(
+        cluster,
+        printed(&advice, "ppa order"),
+        0,
+        phrase!("rest, sun, late."),
+    );
     assert_eq!(delivered(cluster, "rest"), Some(1000));
 }
 
@@ -285,33 +322,35 @@ fn changes_and_lists_show_the_figures_that_count() {
         cluster,
         change,
         0,
-        "costs 12 ct and delivers up to 20 kWh per epoch (not 30 kWh",
+        phrase!("costs 12 ct and delivers up to 20 kWh per epoch (not 30 kWh"),
     );
     assert!(
-        said.contains("warning: --from 202702 is read as the epoch that begins at 1975"),
+        said.says(phrase!(
+            "warning: --from 202702 is read as the epoch that begins at 1975"
+        )),
         "{said}"
     );
     let said = says(
         cluster,
         "ppa change field --energy 9kWh --from 2090-01-01",
         0,
-        "From 2090",
+        phrase!("From 2090"),
     );
     assert!(!said.contains("warning"), "{said}");
-    assert!(said.contains("Earlier epochs keep 20 kWh;"), "{said}");
+    assert!(said.says(phrase!("Earlier epochs keep 20 kWh;")), "{said}");
 
     let list = says(
         cluster,
         "ppa list",
         0,
-        "The community elm has 1 contract.\nThe study Oak has 2 contracts.",
+        phrase!("The community elm has 1 contract.\nThe study Oak has 2 contracts."),
     );
     assert!(
         list.contains("20 kWh  12 ct") && !list.contains("river"),
         "{list}"
     );
     for line in ["ppa list --all", "ppa list elm/member/mill"] {
-        let list = says(cluster, line, 0, "no limit");
+        let list = says(cluster, line, 0, phrase!("no limit"));
         let row = list.lines().find(|row| row.contains("river")).expect("a row");
         assert!(!row.contains(" ct") && !list.contains("4294967"), "{list}");
     }

@@ -1,5 +1,6 @@
 //! `gridseal ppa` between parties with their own keys: requests that wait, and what others see of them.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::invoices::run;
@@ -23,9 +24,9 @@ fn trading() -> Cluster {
         let add = format!(
             "ppa add {buyer} --seller weir/site --buyer {buyer}/site --energy 5kWh --price 20ct --notice 96"
         );
-        let offer = weir(&cluster, &add, 0, "Proposed");
-        assert!(!offer.contains("at once"), "{offer}");
-        says(&cluster, &approval(&offer, buyer), 0, "and in effect");
+        let offer = weir(&cluster, &add, 0, phrase!("Proposed"));
+        assert!(offer.omits(phrase!("at once")), "{offer}");
+        says(&cluster, &approval(&offer, buyer), 0, phrase!("and in effect"));
     }
     cluster
 }
@@ -57,9 +58,9 @@ fn a_corrected_request_can_no_longer_be_approved() {
         (order("2020-01-01"), order("2090-01-01")),
         (end("2020-01-01"), end("2091-01-01")),
     ] {
-        let mistake = approval(&weir(cluster, &wrong, 0, "not in effect yet"), "mill");
+        let mistake = approval(&weir(cluster, &wrong, 0, phrase!("not in effect yet")), "mill");
         assert_eq!(
-            approval(&weir(cluster, &wrong, 0, "not in effect yet"), "mill"),
+            approval(&weir(cluster, &wrong, 0, phrase!("not in effect yet")), "mill"),
             mistake
         );
         assert_eq!(
@@ -67,24 +68,25 @@ fn a_corrected_request_can_no_longer_be_approved() {
             mistake
         );
 
-        weir(cluster, &format!("{right} --force"), 0, "is withdrawn");
-        says(cluster, &mistake, 1, "was withdrawn");
+        weir(cluster, &format!("{right} --force"), 0, phrase!("is withdrawn"));
+        says(cluster, &mistake, 1, phrase!("was withdrawn"));
     }
 
     // The second of two price steps follows the approval of the first, and survives its repetition.
     let step = "ppa change mill --price 23ct --from 2091-01-01";
-    let first = weir(cluster, step, 1, "change mill to 22 ct");
-    says(cluster, &approval(&first, "mill"), 0, "and in effect");
-    let second = weir(cluster, step, 0, "not in effect yet");
+    let first = weir(cluster, step, 1, phrase!("change mill to 22 ct"));
+    says(cluster, &approval(&first, "mill"), 0, phrase!("and in effect"));
+    let second = weir(cluster, step, 0, phrase!("not in effect yet"));
     weir(
         cluster,
         &price(22),
         0,
-        "Your earlier request to change mill to 23 ct",
+        phrase!("Your earlier request to change mill to 23 ct"),
     );
-    let waits = "to 23 ct and 5 kWh from 2091-01-01 00:00 UTC waits for the operators of `mill/site`";
+    let waits =
+        phrase!("to 23 ct and 5 kWh from 2091-01-01 00:00 UTC waits for the operators of `mill/site`");
     assert_eq!(weir(cluster, "ppa list", 0, waits).matches(waits).count(), 1);
-    says(cluster, &approval(&second, "mill"), 0, "and in effect");
+    says(cluster, &approval(&second, "mill"), 0, phrase!("and in effect"));
 
     let history = cluster.ok(1, "contract.history", &json!({"contractId": "mill"}));
     let versions = history[0]["versions"].as_array().expect("versions");
@@ -97,24 +99,24 @@ fn force_says_which_steps_and_offers_it_takes_back() {
     let cluster = &trading();
     let step = "ppa change mill --price 23ct --from 2091-01-01";
     let restated = "ppa change mill --price 20ct --force";
-    let mistake = approval(&weir(cluster, step, 0, "not in effect yet"), "mill");
-    weir(cluster, restated, 0, "is withdrawn");
-    says(cluster, &mistake, 1, "was withdrawn");
+    let mistake = approval(&weir(cluster, step, 0, phrase!("not in effect yet")), "mill");
+    weir(cluster, restated, 0, phrase!("is withdrawn"));
+    says(cluster, &mistake, 1, phrase!("was withdrawn"));
 
-    let offer = weir(cluster, step, 0, "not in effect yet");
-    says(cluster, &approval(&offer, "mill"), 0, "and in effect");
+    let offer = weir(cluster, step, 0, phrase!("not in effect yet"));
+    says(cluster, &approval(&offer, "mill"), 0, phrase!("and in effect"));
     let earlier = "ppa change mill --price 21ct --from 2090-01-01 --force";
     weir(
         cluster,
         earlier,
         0,
-        "Approving it drops the change to 23 ct and 5 kWh from 2091",
+        phrase!("Approving it drops the change to 23 ct and 5 kWh from 2091"),
     );
     says(
         cluster,
         "ppa list --key mill.key",
         0,
-        "(this drops its later changes) waits",
+        phrase!("(this drops its later changes) waits"),
     );
 }
 
@@ -126,7 +128,7 @@ fn a_deferred_order_is_reported_alike_when_it_is_repeated() {
             cluster,
             "ppa order weir/site forge",
             0,
-            "Without approval it applies from",
+            phrase!("Without approval it applies from"),
         );
         assert!(!said.contains("withdraw"), "{said}");
     }
@@ -137,12 +139,12 @@ fn the_log_links_an_approval_to_the_request_that_still_stands() {
     let cluster = &trading();
     let order = |first| {
         let line = format!("ppa order weir/site {first} --force");
-        weir(cluster, &line, 0, "Without approval it applies from")
+        weir(cluster, &line, 0, phrase!("Without approval it applies from"))
     };
     let superseded = approval(&order("forge"), "mill");
     order("mill");
     assert_eq!(approval(&order("forge"), "mill"), superseded);
-    says(cluster, &superseded, 0, "It is signed");
+    says(cluster, &superseded, 0, phrase!("It is signed"));
 
     let out = log(cluster, &["--json", "-n", "999"]);
     let lines = out.lines().map(|line| line.parse::<Value>().expect("JSON"));
@@ -165,18 +167,18 @@ fn the_approver_learns_of_an_inherited_limit() {
         cluster,
         "ppa change capped --energy 30kWh --from 2090-01-01",
         0,
-        "not in effect yet",
+        phrase!("not in effect yet"),
     );
 
     says(
         cluster,
         "ppa list --key mill.key",
         0,
-        "(its load_max allows only 20 kWh) waits",
+        phrase!("(its load_max allows only 20 kWh) waits"),
     );
     let out = log(cluster, &["--ppa", "capped"]);
     assert!(
-        out.contains("to 30 kWh (its load_max allows only 20 kWh)"),
+        out.says(phrase!("to 30 kWh (its load_max allows only 20 kWh)")),
         "{out}"
     );
 }
@@ -185,7 +187,7 @@ fn the_approver_learns_of_an_inherited_limit() {
 fn a_waiting_request_says_who_sees_it_and_what_it_will_do() {
     let cluster = &trading();
     let change = "ppa change mill --energy 4kWh";
-    let said = weir(cluster, change, 0, "its price of 20 ct");
+    let said = weir(cluster, change, 0, phrase!("its price of 20 ct"));
     says(cluster, "pending --key forge.key", 0, "0.20");
 
     says(cluster, printed(&said, "call"), 0, "index");
@@ -198,30 +200,40 @@ fn a_waiting_request_says_who_sees_it_and_what_it_will_do() {
         cluster,
         &format!("{change} --from {date}"),
         0,
-        "not in effect yet",
+        phrase!("not in effect yet"),
     );
-    says(cluster, "pending --key forge.key", 0, "Nothing waits");
-    says(cluster, &approval(&said, "mill"), 0, "and in effect");
+    says(cluster, "pending --key forge.key", 0, phrase!("Nothing waits"));
+    says(cluster, &approval(&said, "mill"), 0, phrase!("and in effect"));
 
     weir(
         cluster,
         "ppa change forge --price 1ct --from 202702",
         0,
-        "years from today",
+        phrase!("years from today"),
     );
     // A value of EAF's lesson is close to epoch 2028, and must not silence the note.
     book(cluster, "production1", 1338, -500);
     let replace = "call contract.replace contractId=forge newId=next price=22ct energy=5kWh valid_from=";
-    weir(cluster, &format!("{replace}2028"), 0, "note: `valid_from` 2028");
+    weir(
+        cluster,
+        &format!("{replace}2028"),
+        0,
+        phrase!("note: `valid_from` 2028"),
+    );
     assert!(!weir(cluster, &format!("{replace}2090-01-01"), 0, "pending").contains("note:"));
 
     let spare = "ppa add spare --seller weir/shed --buyer mill/site --energy 1kWh --price 2ct";
-    weir(cluster, spare, 0, "either side can end it at once");
-    weir(cluster, &spare.replace("2ct", "22ct"), 1, "can still be approved");
+    weir(cluster, spare, 0, phrase!("either side can end it at once"));
+    weir(
+        cluster,
+        &spare.replace("2ct", "22ct"),
+        1,
+        phrase!("can still be approved"),
+    );
     weir(
         cluster,
         "ppa list",
         0,
-        "The proposal spare waits for the operator of mill/site.",
+        phrase!("The proposal spare waits for the operator of mill/site."),
     );
 }

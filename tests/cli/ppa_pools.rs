@@ -1,5 +1,6 @@
 //! `gridseal ppa add --delivery shared` on a development cluster.
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::ppa::{book, says};
@@ -34,34 +35,49 @@ fn deliveries<const N: usize>(cluster: &Cluster, epoch: u64, ids: [&str; N]) -> 
 fn a_newcomer_joins_the_pool_and_no_advice_splits_it() {
     let cluster = &Plan::nodes(1).start();
     let shared = "--delivery shared --from 100";
-    says(cluster, &add("ann", shared), 0, "sharing the surplus by need");
-    says(cluster, &add("ben", shared), 0, "reduces what the others get");
+    says(
+        cluster,
+        &add("ann", shared),
+        0,
+        phrase!("sharing the surplus by need"),
+    );
+    says(
+        cluster,
+        &add("ben", shared),
+        0,
+        phrase!("reduces what the others get"),
+    );
 
-    let said = says(cluster, &add("dan", "--from 100"), 0, "would split the pool");
+    let said = says(
+        cluster,
+        &add("dan", "--from 100"),
+        0,
+        phrase!("would split the pool"),
+    );
     assert!(!said.contains("order roof"), "{said}");
     let said = says(
         cluster,
         &add("cyd", "--delivery shared --from 101"),
         0,
-        "served before dan",
+        phrase!("served before dan"),
     );
-    assert!(!said.contains("served after"), "{said}");
+    assert!(said.omits(phrase!("served after")), "{said}");
 
     assert_eq!(deliveries(cluster, 100, ["ann", "ben", "cyd"]), [1000, 2000, 0]);
     assert_eq!(deliveries(cluster, 101, ["ann", "ben", "cyd"]), [500, 1000, 1500]);
-    says(cluster, "ppa list", 0, "needs: ann, ben, cyd.");
-    says(cluster, "ppa order roof dan", 1, "split the pool");
+    says(cluster, "ppa list", 0, phrase!("needs: ann, ben, cyd."));
+    says(cluster, "ppa order roof dan", 1, phrase!("split the pool"));
     says(
         cluster,
         &add("eve", &format!("{shared} --share 10% --force")),
         1,
-        "Leave out --share",
+        phrase!("Leave out --share"),
     );
     says(
         cluster,
         "ppa order roof dan --from 200 --force",
         1,
-        "split the pool",
+        phrase!("split the pool"),
     );
 }
 
@@ -75,11 +91,21 @@ fn a_pool_that_broke_under_rules_5_stops_its_bills_in_those_epochs() {
     says(cluster, &share("cyd", "60% --from 101"), 0, "");
     says(cluster, "ppa end ann --from 102 --force", 0, "");
 
-    says(cluster, "ppa order roof cyd --from 103", 1, "split the pool");
+    says(
+        cluster,
+        "ppa order roof cyd --from 103",
+        1,
+        phrase!("split the pool"),
+    );
     let order = json!({"assetId": "roof", "mol": ["cyd", "ben"], "valid_from": 103});
     let ranked = cluster.ok(1, "meritorder.set", &order).to_string();
-    assert!(ranked.contains("splits the pool"), "{ranked}");
-    says(cluster, &share("eve", "1% --from 110"), 1, "add up to 101 %");
+    assert!(ranked.says(phrase!("splits the pool")), "{ranked}");
+    says(
+        cluster,
+        &share("eve", "1% --from 110"),
+        1,
+        phrase!("add up to 101 %"),
+    );
 
     for epoch in 100..104 {
         deliveries(cluster, epoch, ["ann", "ben", "cyd"]);
@@ -110,41 +136,81 @@ fn pools_that_were_ranked_on_purpose_are_billed_and_offer_no_place_to_join() {
 
     assert_eq!(deliveries(cluster, 100, ["ann", "ben"]), [1000, 2000]);
     says(cluster, "bill ben --at 100 --wait", 0, "0.40");
-    says(cluster, &add("eve", "--delivery shared"), 1, "no single pool");
+    says(
+        cluster,
+        &add("eve", "--delivery shared"),
+        1,
+        phrase!("no single pool"),
+    );
 }
 
 #[test]
 fn fixed_shares_never_exceed_the_whole_in_any_epoch() {
     let cluster = &Plan::nodes(1).start();
     let share = |buyer, terms| add(buyer, &format!("--delivery shared --share {terms}"));
-    says(cluster, &add("ann", "--share 20%"), 2, "needs --delivery shared");
+    says(
+        cluster,
+        &add("ann", "--share 20%"),
+        2,
+        phrase!("needs --delivery shared"),
+    );
     for wrong in ["0.2", "20", "0%", "-5%", "100.1%", "33.33333%", "%", "1e1%"] {
-        says(cluster, &share("ann", wrong), 2, "such as 60%");
+        says(cluster, &share("ann", wrong), 2, phrase!("such as 60%"));
     }
 
-    says(cluster, &share("ann", "20% --from 100"), 0, "a share of 20 %");
-    says(cluster, &share("ann", "20% --from 100"), 0, "Nothing was changed");
-    says(cluster, &share("ann", "30% --from 100"), 1, "other terms");
+    says(
+        cluster,
+        &share("ann", "20% --from 100"),
+        0,
+        phrase!("a share of 20 %"),
+    );
+    says(
+        cluster,
+        &share("ann", "20% --from 100"),
+        0,
+        phrase!("Nothing was changed"),
+    );
+    says(
+        cluster,
+        &share("ann", "30% --from 100"),
+        1,
+        phrase!("other terms"),
+    );
     says(
         cluster,
         &share("ben", "50,5% --from 100 --to 109"),
         0,
-        "keep their shares",
+        phrase!("keep their shares"),
     );
-    says(cluster, &share("dan", "60% --from 110"), 0, "in a pool with ann.");
+    says(
+        cluster,
+        &share("dan", "60% --from 110"),
+        0,
+        phrase!("in a pool with ann."),
+    );
     says(
         cluster,
         &share("cyd", "29.5% --from 100 --force"),
         1,
-        "add up to 109.5 %",
+        phrase!("add up to 109.5 %"),
     );
     says(cluster, &share("cyd", "29.5% --from 100 --to 109"), 0, "");
-    says(cluster, &add("eve", "--delivery shared"), 1, "Add --share");
+    says(
+        cluster,
+        &add("eve", "--delivery shared"),
+        1,
+        phrase!("Add --share"),
+    );
 
     assert_eq!(deliveries(cluster, 100, ["ann", "ben", "cyd"]), [600, 1515, 885]);
-    says(cluster, "ppa list", 0, "shared 50.5 %");
+    says(cluster, "ppa list", 0, phrase!("shared 50.5 %"));
 
     says(cluster, "ppa end dan --from 120", 0, "");
     says(cluster, &share("eve", "60% --from 120"), 0, "");
-    says(cluster, "ppa end dan --from 121 --force", 1, "more than 100 %");
+    says(
+        cluster,
+        "ppa end dan --from 121 --force",
+        1,
+        phrase!("more than 100 %"),
+    );
 }

@@ -3,6 +3,8 @@
 use std::fmt::Write as _;
 use std::fs;
 
+use phrases::{Says as _, phrase};
+
 use super::invoices::read;
 use super::ppa::says;
 use crate::common::Plan;
@@ -61,18 +63,23 @@ fn gate_a_month_at_spot_prices_costs_the_same_in_a_study_and_on_the_invoice() {
     ] {
         says(cluster, line, 0, "");
     }
-    says(cluster, "ppa list", 0, "The community spot has 1 contract.");
+    says(
+        cluster,
+        "ppa list",
+        0,
+        phrase!("The community spot has 1 contract."),
+    );
 
     let cell = |file: &str, row: &str, column: &str| {
         let table = read(cluster, file);
         let heading = table.lines().next().expect("a heading");
         let place = heading.split(',').position(|name| name == column).expect(heading);
-        let row = table.lines().find(|line| line.contains(row)).expect(&table);
+        let row = table.lines().find(|line| line.says(row)).expect(&table);
         row.split(',').nth(place).expect(row).to_owned()
     };
     let studied = cell(
         "results/flows.csv",
-        "as agreed,wind,mill,",
+        phrase!("as agreed,wind,mill,"),
         "paid_between_members",
     );
     assert_eq!(

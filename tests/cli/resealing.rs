@@ -1,5 +1,6 @@
 //! Backdated terms and firm contracts reach the bills: by themselves, or with `gridseal seal`.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::bill::{assert_says, path, verify, wait_archived};
@@ -67,7 +68,7 @@ const ACCEPT: &str = "--accept=missing-values";
 #[track_caller]
 fn await_amount(cluster: &Cluster, asset: &str, amount: &str) {
     let bill = on_day(cluster, &["bill", asset, "--wait", "--timeout=90", ACCEPT]);
-    assert_says(bill, 0, &[&format!("Amount due: {amount} ")]);
+    assert_says(bill, 0, &[phrase!("Amount due: {amount} ", amount)]);
 }
 
 #[test]
@@ -75,7 +76,7 @@ fn await_amount(cluster: &Cluster, asset: &str, amount: &str) {
 fn gate_the_nodes_reseal_archived_epochs_also_after_a_restart() {
     let mut cluster = Plan::nodes(1).rules(2).options(ARCHIVE).start();
     book_values(&cluster);
-    assert_says(on_day(&cluster, &["seal"]), 0, &["70 of 96 epochs"]);
+    assert_says(on_day(&cluster, &["seal"]), 0, &[phrase!("70 of 96 epochs")]);
     wait_archived(&cluster, 1, "statements");
     move_meter(&cluster, "new", MARCH + 2);
     cluster.drop_log(&[1]);
@@ -110,22 +111,22 @@ fn a_held_firm_contract_is_visible_and_is_sealed_once_it_can_be() {
     audit_factory(&cluster, 1);
     buy_firm(&cluster);
     await_held(4);
-    cluster.status_shows(0, &["1 asset is held", "\"factory\": approval_missing"]);
+    cluster.status_shows(0, &[phrase!("1 asset is held"), "\"factory\": approval_missing"]);
     assert_says(
         on_day(&cluster, &["bill", "wind"]),
         1,
         &[
-            "held partners: \"factory\"",
-            "audit.approve assetId=factory epoch=",
+            phrase!("held partners: \"factory\""),
+            phrase!("audit.approve assetId=factory epoch="),
         ],
     );
     assert_says(
         on_day(&cluster, &["seal"]),
         1,
         &[
-            "held in 4 of 96 epochs, first at 2024-03-01T20:00Z: ",
+            phrase!("held in 4 of 96 epochs, first at 2024-03-01T20:00Z: "),
             "approval_missing",
-            "audit.approve assetId=factory epoch=",
+            phrase!("audit.approve assetId=factory epoch="),
         ],
     );
 
@@ -144,15 +145,19 @@ fn gate_without_automatic_sealing_a_bill_is_not_final_until_its_period_is_sealed
     let out = path(&cluster, "old");
     for demand in [&["--strict"][..], &["--wait", "--timeout", "1"]] {
         let bill = on_day(&cluster, &[&["bill", "old", "--out", &out], demand].concat());
-        assert_says(bill, 1, &["not final", "70 epochs", "gridseal seal"]);
+        assert_says(
+            bill,
+            1,
+            &[phrase!("not final"), phrase!("70 epochs"), "gridseal seal"],
+        );
         assert!(!cluster.path("old.txt").exists());
     }
     assert_says(
         on_day(&cluster, &["seal", "--under", "factory"]),
         0,
-        &["4 of 96 epochs"],
+        &[phrase!("4 of 96 epochs")],
     );
-    assert_says(on_day(&cluster, &["seal"]), 0, &["74 of 96 epochs"]);
+    assert_says(on_day(&cluster, &["seal"]), 0, &[phrase!("74 of 96 epochs")]);
     await_amount(&cluster, "factory", "3.20");
     await_amount(&cluster, "old", "14.00");
 
@@ -160,20 +165,20 @@ fn gate_without_automatic_sealing_a_bill_is_not_final_until_its_period_is_sealed
     move_meter(&cluster, "new", MARCH + 60);
     let Output { code, stdout, stderr } = on_day(&cluster, &["bill", "old", "--draft", "--out", &out]);
     assert!(
-        code == 0 && stdout.contains("Covers 60 of 96") && stdout.contains("NOT FINAL"),
+        code == 0 && stdout.says(phrase!("Covers 60 of 96")) && stdout.says(phrase!("NOT FINAL")),
         "{stdout}{stderr}"
     );
     assert_says(
         verify(&cluster, &["old.proof.json", "old.html"]),
         1,
-        &["not final"],
+        &[phrase!("not final")],
     );
     let [proof, genesis] = ["old.proof.json", "data/genesis.json"].map(|name| path(&cluster, name));
     let verify_with = |option| gridseal(&["verify", &proof, "--genesis", &genesis, option]);
     assert_says(verify_with("--json"), 1, &["\"valid\": false"]);
-    assert_says(verify_with("--strict"), 1, &["not final"]);
+    assert_says(verify_with("--strict"), 1, &[phrase!("not final")]);
 
-    assert_says(on_day(&cluster, &["seal"]), 0, &["10 of 96 epochs"]);
+    assert_says(on_day(&cluster, &["seal"]), 0, &[phrase!("10 of 96 epochs")]);
     await_amount(&cluster, "new", "2.00");
     assert_says(
         cluster.cli(&["bill", "new", "--month", "2999-01"]),
@@ -183,16 +188,16 @@ fn gate_without_automatic_sealing_a_bill_is_not_final_until_its_period_is_sealed
     assert_says(
         on_day(&cluster, &["bill", "old", "--strict", ACCEPT]),
         0,
-        &["Amount due: 12.00"],
+        &[phrase!("Amount due: 12.00")],
     );
     assert_says(
         cluster.cli(&["seal", "--month", "2999-01"]),
         1,
-        &["no epoch of this period has ended"],
+        &[phrase!("no epoch of this period has ended")],
     );
     assert_says(
         cluster.cli(&["seal", "--month", "March"]),
         2,
-        &["--month", "such as 2026-11"],
+        &["--month", phrase!("such as 2026-11")],
     );
 }

@@ -13,6 +13,8 @@ use server::keys::identity;
 use super::study::{NEIGHBOURS, neighbours};
 use crate::common::{Cluster, Output, Plan, gridseal};
 
+use phrases::{Only, Says as _, phrase};
+
 const DAY: &str = "\
 Zählpunkt;Datum;Zeit von;Zeit bis;Verbrauch [kWh]
 AT0020000000000000000000000099902;01.06.2020;00:00;00:15;0,1
@@ -126,7 +128,10 @@ fn signed_writes_get_the_responses_of_unsigned_ones() {
     assert!(code == 2 && stderr.contains("missing.key"), "{stderr}");
     let foreign = format!("call asset.upsert assetId=a --node {}", unsigned.api(1));
     let Output { code, stderr, .. } = run(&signed, "gateway", &foreign);
-    assert!(code == 2 && stderr.contains("belongs to cluster"), "{stderr}");
+    assert!(
+        code == 2 && stderr.says(phrase!("belongs to cluster")),
+        "{stderr}"
+    );
     let inherited = crate::common::program()
         .args([
             "call",
@@ -241,10 +246,13 @@ fn a_contract_is_confirmed_and_old_values_wait_for_the_buyer() {
         &format!("contract.propose contractId=ppa {terms} notice=96 valid_from=0"),
     );
     let digest = offer["terms"].as_str().expect("a digest");
-    assert_eq!(ok(&cluster, "seller", "pending"), "Nothing waits for this key.\n");
+    assert_eq!(
+        ok(&cluster, "seller", "pending"),
+        Only(phrase!("Nothing waits for this key.\n"))
+    );
     let listed = ok(&cluster, "buyer", "pending");
     assert!(
-        listed.contains("at 0.40 per kWh") && listed.contains(&format!("approve ppa --terms {digest}")),
+        listed.says(phrase!("at 0.40 per kWh")) && listed.contains(&format!("approve ppa --terms {digest}")),
         "{listed}"
     );
     let Output { code, stderr, .. } = run(&cluster, "seller", "approve ppa");
@@ -254,20 +262,20 @@ fn a_contract_is_confirmed_and_old_values_wait_for_the_buyer() {
         "buyer",
         &format!("approve ppa --terms {}", "0".repeat(64)),
     );
-    assert!(code == 1 && stderr.contains("other terms"), "{stderr}");
-    assert!(ok(&cluster, "buyer", "approve ppa --dry-run").contains("Not signed"));
+    assert!(code == 1 && stderr.says(phrase!("other terms")), "{stderr}");
+    assert!(ok(&cluster, "buyer", "approve ppa --dry-run").says(phrase!("Not signed")));
     let confirmed = ok(&cluster, "buyer", &format!("approve ppa --terms {digest}"));
-    assert!(confirmed.contains("Signed, and in effect"), "{confirmed}");
+    assert!(confirmed.says(phrase!("Signed, and in effect")), "{confirmed}");
 
     std::fs::write(cluster.path("day.csv"), DAY).expect("written");
     let import = format!("import {} --zone Europe/Vienna", file(&cluster, "day.csv"));
     let Output { code, stderr, .. } = run(&cluster, "meter", &format!("{import} --seal"));
-    assert!(code == 1 && stderr.contains("`operator` on `*`"), "{stderr}");
+    assert!(code == 1 && stderr.says(phrase!("`operator` on `*`")), "{stderr}");
     let Output { code, stdout, stderr } = run(&cluster, "meter", &import);
     assert!(
         code == 1
             && stdout.is_empty()
-            && stderr.contains("2 values were not booked")
+            && stderr.says(phrase!("2 values were not booked"))
             && stderr.contains("`shop`"),
         "{stdout}{stderr}"
     );
@@ -279,18 +287,22 @@ fn a_contract_is_confirmed_and_old_values_wait_for_the_buyer() {
     assert!(stderr.contains(&approve) && ok(&cluster, "buyer", "pending").contains(&approve));
     let first = ok(&cluster, "buyer", &approve);
     assert!(
-        first.contains("You may not read") && !first.contains("250 Wh") && first.contains("not in effect"),
+        first.says(phrase!("You may not read"))
+            && !first.contains("250 Wh")
+            && first.says(phrase!("not in effect")),
         "{first}"
     );
     let second = ok(&cluster, "seller", &approve);
     assert!(
-        second.contains("250 Wh") && second.contains("Signed, and in effect"),
+        second.contains("250 Wh") && second.says(phrase!("Signed, and in effect")),
         "{second}"
     );
     assert_eq!(run(&cluster, "seller", &approve).code, 1);
     let sealed = ok(&cluster, "gateway", &format!("{import} --seal"));
     assert!(
-        sealed.contains("0 values are new, 0 changed, 2 were known, 2 epochs sealed"),
+        sealed.says(phrase!(
+            "0 values are new, 0 changed, 2 were known, 2 epochs sealed"
+        )),
         "{sealed}"
     );
 }

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 #[derive(Debug, PartialEq)]
@@ -66,7 +67,10 @@ fn a_program_books_in_a_scenario_that_names_no_rules() {
 
     let printed = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{output:?}");
-    assert!(printed.contains("Booked 1.5 kWh fed in by roof"), "{printed}");
+    assert!(
+        printed.says(phrase!("Booked 1.5 kWh fed in by roof")),
+        "{printed}"
+    );
 }
 
 #[test]
@@ -80,7 +84,7 @@ fn signed_calls_fail_over_in_virtual_time_and_repeat_exactly() {
     assert_eq!(first, second);
     let lines = first.lines;
     assert!(
-        lines[0].contains("127.0.0.1:1 is not a node of the simulation"),
+        lines[0].says(phrase!("127.0.0.1:1 is not a node of the simulation")),
         "{lines:?}"
     );
     let [one, two] =

@@ -1,6 +1,7 @@
 //! `gridseal study`, as a first-time user runs it.
 
 use crate::common::{Output, Plan, gridseal};
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 /// Two roofs with the same claim to Anna, whose turns go by the age of their agreements; and Ben, who gets a
@@ -86,11 +87,11 @@ fn an_example_becomes_a_community_of_ones_own_and_its_report() {
     let Output { code, stdout, stderr } = gridseal(&["study", &file]);
     assert_eq!(code, 0, "{stderr}");
     assert!(
-        stderr.contains("street.csv: quarter-hours of Europe/Berlin"),
+        stderr.says(phrase!("street.csv: quarter-hours of Europe/Berlin")),
         "{stderr}"
     );
     assert!(
-        stdout.lines().any(|line| line.starts_with("as agreed  ")),
+        stdout.lines().any(|line| line.says_first(phrase!("as agreed  "))),
         "{stdout}"
     );
     let report = std::fs::read_to_string(format!("{street}/results/report.html")).expect("the report");
@@ -109,8 +110,10 @@ fn an_example_becomes_a_community_of_ones_own_and_its_report() {
         .expect("it is there");
     assert_eq!(code, 2);
     assert!(
-        stderr.contains(&format!(
-            "{file}: line {line}: \"12 apples\" is invalid; expected a value such as \"24.5 ct\""
+        stderr.says(phrase!(
+            "{file}: line {line}: \"12 apples\" is invalid; expected a value such as \"24.5 ct\"",
+            file,
+            line
         )),
         "{stderr}"
     );
@@ -138,11 +141,13 @@ fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
     }
     let Output { code, stdout, stderr } = certify(&["--day", "2026-06-01"]);
     assert_eq!(code, 0, "{stderr}");
-    assert!(stdout.contains("would have taken other turns"), "{stdout}");
+    assert!(stdout.says(phrase!("would have taken other turns")), "{stdout}");
     // Two groups, for scarcity changes prices only: 8 times 4 members' draw and need of sharing, 2 roofs, 2
     // agreements, and 4 or 3 shares.
-    let agreed = "Certified: 1 June 2026 12:00 to 1 June 2026 14:00. The cluster's seals match the study's figures in all 248 quantities";
-    assert!(stdout.contains(agreed), "{stdout}");
+    let agreed = phrase!(
+        "Certified: 1 June 2026 12:00 to 1 June 2026 14:00. The cluster's seals match the study's figures in all 248 quantities"
+    );
+    assert!(stdout.says(agreed), "{stdout}");
     let command = stdout
         .lines()
         .last()
@@ -153,7 +158,7 @@ fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
     let verify: Vec<&str> = ["verify"].into_iter().chain(command.split(' ')).collect();
     let Output { code, stdout, stderr } = gridseal(&verify);
     assert!(
-        code == 0 && stdout.contains("All 225 seals") && stdout.contains("The 16 bills"),
+        code == 0 && stdout.says(phrase!("All 225 seals")) && stdout.says(phrase!("The 16 bills")),
         "{stdout}{stderr}"
     );
 
@@ -163,14 +168,14 @@ fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
         stdout: again,
         stderr,
     } = certify(&[]);
-    assert!(code == 0 && again.contains(agreed), "{again}{stderr}");
+    assert!(code == 0 && again.says(agreed), "{again}{stderr}");
     std::fs::write(place("meters.csv"), neighbours().replace(",500,900", ",480,950")).expect("written");
     let Output {
         code,
         stdout: better,
         stderr,
     } = certify(&[]);
-    assert!(code == 0 && better.contains(agreed), "{better}{stderr}");
+    assert!(code == 0 && better.says(agreed), "{better}{stderr}");
     let proofs = std::fs::read_to_string(place("results/certificates.ndjson")).expect("the certificates");
     let Output { code, stdout, stderr } = gridseal(&verify);
     assert_eq!(code, 0, "{stdout}{stderr}");
@@ -179,7 +184,7 @@ fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
     std::fs::write(place("results/certificates.ndjson"), forged).expect("written");
     let Output { code, stderr, .. } = gridseal(&verify);
     assert!(
-        code == 1 && stderr.contains("line ") && stderr.contains("the proof is invalid"),
+        code == 1 && stderr.says(phrase!("line ")) && stderr.says(phrase!("the proof is invalid")),
         "{stderr}"
     );
 
@@ -191,12 +196,12 @@ fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
     cluster.ok(1, "asset.upsert", &json!({"assetId": taken, "type": "boiler"}));
     let Output { code, stderr, .. } = certify(&[]);
     assert!(
-        code == 1 && stderr.contains("with other values: its type is \"boiler\""),
+        code == 1 && stderr.says(phrase!("with other values: its type is \"boiler\"")),
         "{stderr}"
     );
     let Output { code, stderr, .. } = certify(&["--day", "2026-07-01"]);
     assert!(
-        code == 2 && stderr.contains("cover 1 June 2026 12:00 to 1 June 2026 14:00"),
+        code == 2 && stderr.says(phrase!("cover 1 June 2026 12:00 to 1 June 2026 14:00")),
         "{stderr}"
     );
 }
@@ -247,19 +252,19 @@ fn results_are_verified_as_a_whole() {
             stderr,
         } = gridseal(arguments);
         assert!(
-            got == code && (stdout.contains(words) || stderr.contains(words)),
+            got == code && (stdout.says(words) || stderr.says(words)),
             "{arguments:?}: {got}\n{stdout}{stderr}"
         );
     };
     let results = place("results");
     let verify = |code: i32, words: &str| expect(&["verify", &results, "--genesis", &genesis], code, words);
 
-    expect(&["study", &file], 0, "has the tables");
-    expect(&["verify", &results], 0, "NOT CERTIFIED");
-    verify(1, "NOT CERTIFIED");
+    expect(&["study", &file], 0, phrase!("has the tables"));
+    expect(&["verify", &results], 0, phrase!("NOT CERTIFIED"));
+    verify(1, phrase!("NOT CERTIFIED"));
     let Output { code, stderr, .. } = gridseal(&["verify", &results, "--since", &file]);
     assert!(
-        code == 2 && stderr.contains("--since applies to a bill"),
+        code == 2 && stderr.says(phrase!("--since applies to a bill")),
         "{stderr}"
     );
 
@@ -267,15 +272,15 @@ fn results_are_verified_as_a_whole() {
         expect(
             &["study", &file, "--certify", &cluster.file(), "--all"],
             0,
-            "Certified: ",
+            phrase!("Certified: "),
         )
     };
     certify();
     let earlier = read("results/certificates.ndjson");
     write("meters.csv", &neighbours().replace(",500,900", ",480,950"));
     certify();
-    verify(0, "equal those in members.csv");
-    expect(&["verify", &results], 0, "SIGNERS NOT CHECKED");
+    verify(0, phrase!("equal those in members.csv"));
+    expect(&["verify", &results], 0, phrase!("SIGNERS NOT CHECKED"));
     let proofs = read("results/certificates.ndjson");
     let digest = proofs.split("study manifest ").nth(1).expect("the entry");
     assert!(read("results/report.html").contains(&format!("<code>{}</code>", &digest[..64])));
@@ -292,7 +297,7 @@ fn results_are_verified_as_a_whole() {
         seal["version"] == 1
             && seal["asset"]
                 .as_str()
-                .is_some_and(|asset| asset.ends_with("Anna / drawn"))
+                .is_some_and(|asset| asset.says_last(phrase!("Anna / drawn")))
     };
     let corrected = proofs.lines().position(is_corrected);
     let lines: Vec<&str> = proofs.lines().collect();
@@ -305,25 +310,33 @@ fn results_are_verified_as_a_whole() {
             corrected,
             earlier.lines().nth(corrected).expect("its first version"),
         ),
-        "but the seals",
+        phrase!("but the seals"),
     );
-    changed(certificates, &with_line(9, ""), "seals are missing: 1 of");
-    changed(certificates, &with_line(9, lines[10]), "a second seal");
-    changed(certificates, &earlier, "manifest.json is not the certified one");
+    changed(
+        certificates,
+        &with_line(9, ""),
+        phrase!("seals are missing: 1 of"),
+    );
+    changed(certificates, &with_line(9, lines[10]), phrase!("a second seal"));
+    changed(
+        certificates,
+        &earlier,
+        phrase!("manifest.json is not the certified one"),
+    );
     changed(
         "prices.csv",
         &read("prices.csv").replace(",21\n", ",12\n"),
-        "prices.csv was changed",
+        phrase!("prices.csv was changed"),
     );
     let (table, manifest) = (read("results/flows.csv"), read("results/manifest.json"));
     let forged = table.replace("Anna", "Ben");
-    changed("results/flows.csv", &forged, "flows.csv was changed");
+    changed("results/flows.csv", &forged, phrase!("flows.csv was changed"));
     let [old, new] = [&table, &forged].map(|text| hex::encode(sha256::Sha256::digest(text)));
     write("results/flows.csv", &forged);
     changed(
         "results/manifest.json",
         &manifest.replace(&old, &new),
-        "manifest.json is not the certified one",
+        phrase!("manifest.json is not the certified one"),
     );
     write("results/flows.csv", &table);
 
@@ -339,17 +352,17 @@ fn results_are_verified_as_a_whole() {
     expect(
         &["verify", copy, "--genesis", &genesis, "--json"],
         0,
-        "input files were not compared",
+        phrase!("input files were not compared"),
     );
     expect(
         &["verify", copy, "--genesis", &genesis, "--inputs", &place("")],
         0,
-        "All 3 input files are unchanged",
+        phrase!("All 3 input files are unchanged"),
     );
     expect(
         &["verify", &place(certificates), "--genesis", &genesis],
         0,
-        "Only the given seals",
+        phrase!("Only the given seals"),
     );
 }
 
@@ -371,9 +384,11 @@ fn names_stay_text_and_changed_tariffs_get_a_column() {
     };
     let output = study("tariff = [{ name = 'standard', buy = '10 ct' }]");
     let all = output.text();
-    assert!(output.code == 0 && all.contains("saved by trading"), "{all}");
+    assert!(output.code == 0 && all.says(phrase!("saved by trading")), "{all}");
     assert!(
-        all.contains("supply-demand: the price follows from `buy` and `sell` in each buyer's own tariff"),
+        all.says(phrase!(
+            "supply-demand: the price follows from `buy` and `sell` in each buyer's own tariff"
+        )),
         "{all}"
     );
     assert_eq!(study("sharing = { price = '1 apple' }").code, 2);

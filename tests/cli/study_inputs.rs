@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use phrases::{Says as _, phrase};
+
 use super::study::{NEIGHBOURS, neighbours};
 use crate::common::{Output, gridseal_in};
 
@@ -30,7 +32,7 @@ fn no_result_replaces_or_deletes_an_input() {
         fs::hard_link(path(input), &link).expect("linked");
         let Output { code, stderr, .. } = gridseal_in(folder.path(), &["study", ".", "--out", "out"]);
         assert!(
-            code == 2 && stderr.contains(&format!("{input}: the study reads")),
+            code == 2 && stderr.says(phrase!("{input}: the study reads", input)),
             "{name:?}: {stderr}"
         );
         fs::remove_file(link).expect("it is still there");

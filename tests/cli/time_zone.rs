@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use crate::common::{Cluster, Output, Plan, program};
@@ -145,15 +146,15 @@ fn commands_use_the_zone_that_any_node_reports() {
     ok(&cluster, "seal --at 2025-07-01T00:00");
     let bill = ok(&cluster, "bill inn --at 2025-07-01T00:00 --wait");
     assert!(
-        bill.contains(AUCKLAND) && bill.contains("Amount due: 0.30"),
+        bill.contains(AUCKLAND) && bill.says(phrase!("Amount due: 0.30")),
         "{bill}"
     );
     let cleared = ok(&cluster, "import --clear inn --from 2025-07-01 --to 2025-07-01");
-    assert!(cleared.starts_with("Cleared 1 value"), "{cleared}");
+    assert!(cleared.says_first(phrase!("Cleared 1 value")), "{cleared}");
 
     let status = cluster.cli(&["status"]);
     assert!(
-        status.code == 1 && status.stdout.contains("Node 1 has the time zone UTC"),
+        status.code == 1 && status.stdout.says(phrase!("Node 1 has the time zone UTC")),
         "{}",
         status.stdout
     );

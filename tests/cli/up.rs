@@ -10,6 +10,7 @@ use crate::common::http::Request;
 use crate::common::quiet::Counted;
 use crate::common::{Output, eventually, gridseal};
 use local_cluster::{NodeAddresses, cluster_file, read_log};
+use phrases::{Says as _, phrase};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
@@ -157,7 +158,7 @@ impl UpProcess {
         let mut lines = BufReader::new(stdout).lines();
         let mut earlier = Vec::new();
         while let Some(Ok(line)) = lines.next() {
-            if line.contains(text) {
+            if line.says(text) {
                 // Whatever it prints further must not block it.
                 std::thread::spawn(move || lines.for_each(drop));
                 return earlier;
@@ -180,18 +181,18 @@ impl UpProcess {
 /// The seven lines of figures; of the seals only their number, for signatures go on coming in.
 fn figures(out: &str) -> Vec<&str> {
     let words = [
-        "consumption ",
-        "production ",
-        "traded by PPA ",
-        "from the grid ",
-        "to the grid ",
-        "used in the street ",
-        "seals ",
+        phrase!("consumption "),
+        phrase!("production "),
+        phrase!("traded by PPA "),
+        phrase!("from the grid "),
+        phrase!("to the grid "),
+        phrase!("used in the street "),
+        phrase!("seals "),
     ];
     let lines = out
         .lines()
         .map(str::trim)
-        .filter(|line| words.iter().any(|word| line.starts_with(word)));
+        .filter(|line| words.iter().any(|word| line.says_first(word)));
     lines
         .map(|line| line.split(" blocks").next().unwrap_or(line))
         .collect()
@@ -216,7 +217,7 @@ fn proof_holds(place: &Path) {
         &proof,
     ]);
     assert!(
-        code == 2 && stdout.is_empty() && stderr.contains("--since applies to a bill"),
+        code == 2 && stdout.is_empty() && stderr.says(phrase!("--since applies to a bill")),
         "{code} {stdout}{stderr}"
     );
 }
@@ -234,11 +235,11 @@ fn gate_the_demonstration_runs_once_and_is_found_again() {
     for expected in [
         "production1 → seller1     500 Wh  metered",
         "bigbalancer → seller1     200 Wh  counter",
-        "8 160 meter values booked and 48 epochs sealed",
-        "All 3 nodes have the same chain",
-        "VALID: version 0",
+        phrase!("8 160 meter values booked and 48 epochs sealed"),
+        phrase!("All 3 nodes have the same chain"),
+        phrase!("VALID: version 0"),
     ] {
-        assert!(first.contains(expected), "{expected:?} is missing in\n{first}");
+        assert!(first.says(expected), "{expected:?} is missing in\n{first}");
     }
     assert_eq!(figures(&first).len(), 7, "{first}");
     proof_holds(place.dir.path());
@@ -250,7 +251,7 @@ fn gate_the_demonstration_runs_once_and_is_found_again() {
         stderr,
     } = place.up(&["--once", "--demo-epochs", "48"]);
     assert_eq!(code, 0, "{second}{stderr}");
-    assert!(second.contains("nothing was booked again"), "{second}");
+    assert!(second.says(phrase!("nothing was booked again")), "{second}");
     assert_eq!(figures(&second), figures(&first));
 }
 
@@ -258,7 +259,7 @@ fn gate_the_demonstration_runs_once_and_is_found_again() {
 fn demonstrated_books() -> Vec<serde_json::Value> {
     let place = UpDirectory::new();
     let mut running = place.start(&["--demo-epochs", "32"]);
-    running.until("Ctrl-C stops the nodes");
+    running.until(phrase!("Ctrl-C stops the nodes"));
     let ask = |action: &str, body| Request::post(&place.api(1), action, &body).outcome().ok();
     let contracts = ask("contract.list", json!({"limit": 1000}));
     let week = contracts.as_array().expect("contracts");
@@ -297,7 +298,7 @@ fn two_runs_of_the_demonstration_give_the_same_books() {
 fn gate_killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_booking_twice() {
     let place = UpDirectory::new();
     let mut running = place.start(&["--demo-epochs", "48"]);
-    running.until("The community week");
+    running.until(phrase!("The community week"));
     let api = place.api(1);
     eventually("something of the week is sealed", SOON, || {
         let blocks = Request::post(&api, "cluster.blocks", &json!({})).send()?;
@@ -309,7 +310,7 @@ fn gate_killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_
     let Output { code, stdout, stderr } = place.up(&["--once", "--demo-epochs", "48"]);
     assert_eq!(code, 0, "{stdout}{stderr}");
     assert!(
-        !stdout.contains("8 160 meter values booked"),
+        stdout.omits(phrase!("8 160 meter values booked")),
         "it began anew instead of going on:\n{stdout}"
     );
     assert_eq!(figures(&stdout).len(), 7, "{stdout}");
@@ -321,7 +322,7 @@ fn gate_killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_
 fn gate_an_interrupted_set_up_of_the_street_is_completed() {
     let place = UpDirectory::with_nodes(1);
     let mut running = place.start(&["--no-demo"]);
-    running.until("Ctrl-C stops the nodes");
+    running.until(phrase!("Ctrl-C stops the nodes"));
     // The group is among the first assets that the demonstration creates.
     let group = json!({"assetId": "LV3.101", "balancerule": {"from": "grid", "to": "grid"}});
     Request::post(&place.api(1), "asset.upsert", &group)
@@ -350,7 +351,7 @@ fn gate_an_interrupted_set_up_of_the_street_is_completed() {
 fn a_trade_of_a_house_of_the_street_leaves_the_demonstration_intact() {
     let place = UpDirectory::with_nodes(1);
     let mut running = place.start(&["--demo-epochs", "2"]);
-    running.until("Ctrl-C stops the nodes");
+    running.until(phrase!("Ctrl-C stops the nodes"));
     let ask = |action: &str, body| Request::post(&place.api(1), action, &body).outcome().ok();
     let (house, epoch) = ("LV3.101_House_60", 1_700_000);
     ask(
@@ -379,7 +380,7 @@ fn a_second_start_books_nothing_and_no_start_repeats_the_lessons_rules() {
     let ask = |action: &str| Request::post(&place.api(1), action, &json!({})).outcome().ok();
     let start = |more: &[&str]| {
         let mut up = place.start(more);
-        up.until("Ctrl-C stops the nodes");
+        up.until(phrase!("Ctrl-C stops the nodes"));
         up
     };
     let epochs = || ask("balancing.epochs").as_array().map(Vec::len);
@@ -413,7 +414,7 @@ fn a_second_start_books_nothing_and_no_start_repeats_the_lessons_rules() {
 fn it_comes_up_again_without_a_node_that_was_removed() {
     let place = UpDirectory::new();
     let mut running = place.start(&["--no-demo"]);
-    running.until("Ctrl-C stops the nodes");
+    running.until(phrase!("Ctrl-C stops the nodes"));
     let path = |name: &str| place.path(name).display().to_string();
     let (cluster, data) = (path("cluster.toml"), path("data"));
     let Output { code, stdout, stderr } = gridseal(&[
@@ -432,8 +433,8 @@ fn it_comes_up_again_without_a_node_that_was_removed() {
 
     let Output { code, stdout, stderr } = place.up(&["--no-demo", "--once"]);
     assert_eq!(code, 0, "{stdout}{stderr}");
-    assert!(stdout.contains("2 nodes are ready"), "{stdout}");
-    assert!(stderr.contains("Node 3 is not a member"), "{stderr}");
+    assert!(stdout.says(phrase!("2 nodes are ready")), "{stdout}");
+    assert!(stderr.says(phrase!("Node 3 is not a member")), "{stderr}");
 }
 
 #[test]
@@ -454,8 +455,8 @@ fn a_node_that_refuses_its_disk_does_not_take_the_others_along() {
     let said = BufReader::new(running.0.stderr.take().expect("a pipe")).lines();
     let given_up = said
         .map_while(Result::ok)
-        .find(|line| line.contains("The others go on without it"));
-    assert!(given_up.is_some_and(|line| line.contains("node 2 keeps stopping")));
+        .find(|line| line.says(phrase!("The others go on without it")));
+    assert!(given_up.is_some_and(|line| line.says(phrase!("node 2 keeps stopping"))));
     let api = place.api(1);
     eventually("the others serve", SOON, || {
         let asked = Request::post(&api, "asset.upsert", &json!({ "assetId": "a" }));
@@ -485,7 +486,7 @@ fn the_last_node_that_works_is_left_alone() {
     let said = BufReader::new(running.0.stderr.take().expect("a pipe")).lines();
     let said = said
         .map_while(Result::ok)
-        .filter(|line| line.contains("keeps stopping"));
+        .filter(|line| line.says(phrase!("keeps stopping")));
     assert_eq!(said.take(2).count(), 2);
     let first = Request::get(&place.apis[0], "/healthz");
     eventually("the first answers", SOON, || {
@@ -521,12 +522,12 @@ fn the_built_in_cluster_file_can_be_printed() {
 fn ctrl_c_stops_every_node_and_a_second_cluster_is_refused() {
     let place = UpDirectory::new();
     let mut running = place.start(&["--no-demo"]);
-    running.until("Ctrl-C stops the nodes");
+    running.until(phrase!("Ctrl-C stops the nodes"));
 
     // A second one from the same directory is refused, and so is one whose ports are taken.
     let Output { code, stderr, .. } = place.up(&["--no-demo", "--once"]);
     assert!(
-        code == 2 && stderr.contains("up` is running in this directory"),
+        code == 2 && stderr.says(phrase!("up` is running in this directory")),
         "{code} {stderr}"
     );
     let elsewhere = place.path("elsewhere").display().to_string();
@@ -540,7 +541,10 @@ fn ctrl_c_stops_every_node_and_a_second_cluster_is_refused() {
         "--data",
         &elsewhere,
     ]);
-    assert!(code == 2 && stderr.contains("API of node 1"), "{code} {stderr}");
+    assert!(
+        code == 2 && stderr.says(phrase!("API of node 1")),
+        "{code} {stderr}"
+    );
 
     running.signal(Signal::INT);
     let status = running.exit_status();
@@ -563,7 +567,7 @@ fn a_new_development_cluster_keeps_its_log_unless_told_otherwise() {
         let output = dir.run_inside(&format!("up --once --no-demo{second}"));
         let said = output.text();
         assert_eq!(
-            (output.code, said.contains("this one keeps its log")),
+            (output.code, said.says(phrase!("this one keeps its log"))),
             (0, keeps_log),
             "{said}"
         );
@@ -571,6 +575,6 @@ fn a_new_development_cluster_keeps_its_log_unless_told_otherwise() {
         let output = dir.run_inside("audit --from data/node-1/disk");
         let said = output.text();
         assert_eq!(output.code == 0, keeps_log, "{said}");
-        assert_eq!(said.contains("doesn't keep its log"), !keeps_log, "{said}");
+        assert_eq!(said.says(phrase!("doesn't keep its log")), !keeps_log, "{said}");
     }
 }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
 use crate::common::{Cluster, Output, Plan, eventually, gridseal};
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 const OPTIONS: &str = "[log]\nsnapshot_after_entries = 40\nkeep_entries = 5\nsegment_bytes = 65536\n\
@@ -149,7 +150,7 @@ fn gate_a_backup_has_damaged_files_repaired_and_status_counts_the_lost_ones_unti
     std::fs::remove_file(on_node(1, &saved[1])).expect("removed");
     let Output { code, stderr, .. } = backup("second");
     assert!(
-        code == 0 && stderr.matches("has repaired it").count() == 2,
+        code == 0 && stderr.times_said(phrase!("has repaired it")) == 2,
         "{stderr}"
     );
     assert_eq!(read(cluster.path("second/archive").join(&saved[0])), intact);
@@ -159,13 +160,13 @@ fn gate_a_backup_has_damaged_files_repaired_and_status_counts_the_lost_ones_unti
     }
     let Output { code, stderr, .. } = backup("third");
     assert!(
-        code == 2 && stderr.contains(&saved[0]) && stderr.contains("earlier backup"),
+        code == 2 && stderr.contains(&saved[0]) && stderr.says(phrase!("earlier backup")),
         "{stderr}"
     );
     assert!(!cluster.path("third").exists());
-    let shown = cluster.status_shows(1, &["Node 1 has 1 damaged or missing archive file"]);
+    let shown = cluster.status_shows(1, &[phrase!("Node 1 has 1 damaged or missing archive file")]);
     assert!(
-        !shown.contains(&saved[0]) && !shown.contains("isn't ready"),
+        !shown.contains(&saved[0]) && shown.omits(phrase!("isn't ready")),
         "{shown}"
     );
 
@@ -223,7 +224,7 @@ fn gate_all_nodes_have_the_same_groups_after_a_correction_a_crash_and_a_snapshot
     cluster.restart(3);
     cluster.certified(&[1, 2, 3], 29);
     assert!(
-        cluster.log(3).contains("received a snapshot"),
+        cluster.log(3).says(phrase!("received a snapshot")),
         "the log still reached back"
     );
     archived(&cluster, &[1, 2, 3], 16);
@@ -420,7 +421,7 @@ fn archived_epochs_are_read_proved_corrected_restarted_and_handed_on() {
     cluster.wait_ready(4);
     cluster.certified(&[1, 2, 3, 4], 25);
     assert!(
-        cluster.log(4).contains("received a snapshot"),
+        cluster.log(4).says(phrase!("received a snapshot")),
         "the log still reached back: this tested nothing"
     );
     for epoch in [2, 5, 9] {

@@ -2,6 +2,7 @@
 
 use crate::common::cluster::SOON;
 use crate::common::{Cluster, Plan, eventually};
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 const SHORT_LOG: &str = "[log]\nsnapshot_after_entries = 40\nkeep_entries = 5\nsegment_bytes = 65536\n";
@@ -34,7 +35,7 @@ fn a_node_that_was_away_for_long_comes_by_snapshot() {
     let chain = cluster.certified(&[1, 2, 3], 80);
     assert_eq!(chain.len(), 80);
     assert!(
-        cluster.log(away).contains("received a snapshot"),
+        cluster.log(away).says(phrase!("received a snapshot")),
         "the log still reached back: this tested nothing"
     );
     // It has what the snapshot carried, can prove old seals, and goes on signing new ones.
@@ -121,7 +122,7 @@ fn three_of_five_compact_uncertified_blocks_and_bring_a_node_back() {
     });
     cluster.restart(4);
     eventually("node 4 gets a snapshot", SOON, || {
-        cluster.log(4).contains("received a snapshot").then_some(())
+        cluster.log(4).says(phrase!("received a snapshot")).then_some(())
     });
     assert_eq!(cluster.ok(4, "cluster.blocks", &json!({}))[0]["certified"], false);
     // Node 4 didn't compute that block. Its signature on the next one certifies both.

@@ -1,5 +1,6 @@
 //! Which nodes `cluster.nodes` and `gridseal status` compare.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::membership::member;
@@ -16,7 +17,7 @@ fn lists(cluster: &Cluster, ids: &[u64], ending: &str) -> Value {
             .iter()
             .map(|node| node["node"].as_u64());
         let is_listed = listed.eq(ids.iter().copied().map(Some));
-        (is_listed && survey["agreement"].as_str()?.ends_with(ending)).then_some(survey)
+        (is_listed && survey["agreement"].as_str()?.says_last(ending)).then_some(survey)
     })
 }
 
@@ -42,19 +43,19 @@ fn a_node_follows_the_membership_without_a_restart() {
     let survey = lists(
         &cluster,
         &[1, 2, 41],
-        "same on nodes 1 and 2. Not compared: node 41.",
+        phrase!("same on nodes 1 and 2. Not compared: node 41."),
     );
     assert_eq!(survey["nodes"][2]["api"], "");
 
     std::fs::write(cluster.file(), with).expect("the cluster file");
-    lists(&cluster, &[1, 2, 41], "same on nodes 1, 2 and 41.");
+    lists(&cluster, &[1, 2, 41], phrase!("same on nodes 1, 2 and 41."));
     eventually("node 41 is asked for its certified epoch", SOON, || {
         (cluster.ok(1, "cluster.certifiedEpochs", &json!({}))[2] == json!({"node": 41, "epoch": 1}))
             .then_some(())
     });
 
     member(&cluster, &["remove", "--id", "2"]);
-    lists(&cluster, &[1, 41], "same on nodes 1 and 41.");
+    lists(&cluster, &[1, 41], phrase!("same on nodes 1 and 41."));
 }
 
 #[test]
@@ -68,8 +69,8 @@ fn status_names_a_node_that_was_founded_apart() {
         3,
         &[
             "leader",
-            "other cluster",
-            "Node 3 belongs to cluster",
+            phrase!("other cluster"),
+            phrase!("Node 3 belongs to cluster"),
             "genesis.json",
         ],
     );

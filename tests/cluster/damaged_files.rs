@@ -9,6 +9,8 @@ use super::archive::{archived, files, metric, settle_and_seal, write};
 use crate::common::cluster::SOON;
 use crate::common::{Cluster, Output, Plan, eventually, program};
 
+use phrases::{Says as _, phrase};
+
 /// An epoch in 2024 at which a group of files begins.
 const START: u64 = 1_900_008;
 /// An epoch of that group, and one of the next.
@@ -85,7 +87,7 @@ fn gate_a_node_repairs_a_file_that_nobody_reads_and_an_audit_finds_one_in_a_back
     eventually("the pass has ended", SOON, || {
         cluster.ok(1, "cluster.status", &json!({}))["storage_checked_at"].as_u64()
     });
-    cluster.status_shows(0, &["checked", " ago"]);
+    cluster.status_shows(0, &["checked", phrase!(" ago")]);
 
     let backup = cluster.path("backup").display().to_string();
     let data = cluster.data();
@@ -99,14 +101,15 @@ fn gate_a_node_repairs_a_file_that_nobody_reads_and_an_audit_finds_one_in_a_back
     // The exit code says that this cluster has no log to audit.
     let Output { code, stdout, stderr } = audit();
     assert!(
-        code == 2 && stdout.contains("All 4 archive file(s) are intact"),
+        code == 2 && stdout.says(phrase!("All 4 archive file(s) are intact")),
         "{stdout}{stderr}"
     );
 
     flip_bit(&cluster.path("backup/archive").join(name(&file)));
     let Output { code, stderr, .. } = audit();
+    let flipped = name(&file);
     assert!(
-        code == 1 && stderr.contains(&format!("{} is corrupt", name(&file))),
+        code == 1 && stderr.says(phrase!("{flipped} is corrupt", flipped)),
         "{stderr}"
     );
 }
@@ -169,9 +172,9 @@ fn gate_a_day_that_all_nodes_have_lost_is_refused_until_its_file_is_restored() {
     });
 
     let Output { code, stderr, .. } = forward(&cluster);
-    assert!(code == 1 && stderr.contains("booked 2 total(s)"), "{stderr}");
+    assert!(code == 1 && stderr.says(phrase!("booked 2 total(s)")), "{stderr}");
     assert!(
-        stderr.contains("2 total(s) of heat wait") && stderr.contains(&name(&file)),
+        stderr.says(phrase!("2 total(s) of heat wait")) && stderr.contains(&name(&file)),
         "{stderr}"
     );
     for id in cluster.ids() {
@@ -184,5 +187,5 @@ fn gate_a_day_that_all_nodes_have_lost_is_refused_until_its_file_is_restored() {
     cluster.status_shows(0, &[]);
     write(&cluster, "balancing.addSettlement", &late, "late");
     let Output { code, stderr, .. } = forward(&cluster);
-    assert!(code == 0 && stderr.contains("booked 2 total(s)"), "{stderr}");
+    assert!(code == 0 && stderr.says(phrase!("booked 2 total(s)")), "{stderr}");
 }

@@ -2,6 +2,7 @@
 
 use std::net::TcpStream;
 
+use phrases::{Says as _, phrase};
 use rustix::process::{Resource, Rlimit, prlimit};
 use serde_json::json;
 
@@ -58,5 +59,5 @@ fn idle_connections_leave_descriptors_for_the_log_snapshots_the_archive_and_peer
     drop((clients, strangers));
     cluster.wait_ready(3);
     cluster.certified(&[1, 3], 12);
-    assert!(cluster.log(3).contains("refusing connections"));
+    assert!(cluster.log(3).says(phrase!("refusing connections")));
 }

@@ -3,6 +3,7 @@
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
 use crate::common::{Cluster, Output, Plan, eventually};
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 const CORRUPTED: u64 = 2;
@@ -56,12 +57,12 @@ fn exactly_the_falsified_node_falls_out_and_two_go_on_certifying() {
     assert!(metrics.contains("alarm"), "{metrics}");
     assert!(metrics.contains("gridseal_actor_mismatch 1"), "{metrics}");
     let Output { code, stdout, stderr } = eventually("all nodes answer `status` in time", SOON, || {
-        Some(cluster.cli(&["status"])).filter(|output| !output.stdout.contains("no answer"))
+        Some(cluster.cli(&["status"])).filter(|output| output.stdout.omits(phrase!("no answer")))
     });
     assert_eq!(code, 1, "{stdout}{stderr}");
     assert!(stderr.contains("alarm"), "{stderr}");
-    assert_eq!(stdout.matches("MISMATCH at").count(), 1, "{stdout}");
-    assert_eq!(stdout.matches("30 seals, 0 clearings").count(), 2, "{stdout}");
+    assert_eq!(stdout.times_said(phrase!("MISMATCH at")), 1, "{stdout}");
+    assert_eq!(stdout.times_said(phrase!("30 seals, 0 clearings")), 2, "{stdout}");
     assert_eq!(stdout.matches("matched").count(), 2, "{stdout}");
     let leader = cluster.leader(&honest);
     assert_ne!(leader, CORRUPTED);
@@ -82,9 +83,9 @@ fn a_production_node_refuses_to_falsify_its_ledger() {
         .prepare();
     cluster.spawn(1);
     assert_eq!(cluster.wait_exit(1).code(), Some(2));
-    assert!(cluster.log(1).contains("GRIDSEAL_TEST_CORRUPT falsifies"));
+    assert!(cluster.log(1).says(phrase!("GRIDSEAL_TEST_CORRUPT falsifies")));
     let Output { code, stderr, .. } =
         cluster.cli(&["node", "--id", "1", "--wrong", "--data", &cluster.data()]);
-    assert!(code == 2 && stderr.contains("--wrong falsifies"), "{stderr}");
+    assert!(code == 2 && stderr.says(phrase!("--wrong falsifies")), "{stderr}");
     assert!(!cluster.path("data/node-1/disk").exists());
 }

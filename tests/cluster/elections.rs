@@ -5,6 +5,7 @@ use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
 use std::sync::{Arc, Mutex};
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use crate::common::cluster::SOON;
@@ -113,7 +114,7 @@ fn status_succeeds_only_once_a_majority_confirms_the_leader() {
     };
     let Output { code, stdout, stderr } = status(u32::MAX);
     assert!(
-        code == 3 && stdout.contains("no leader that a majority has confirmed"),
+        code == 3 && stdout.says(phrase!("no leader that a majority has confirmed")),
         "{code} {stdout}{stderr}"
     );
     let Output { code, stdout, stderr } = status(1);
@@ -150,7 +151,7 @@ fn commands_say_that_a_node_before_release_0_12_is_too_old() {
         };
         let Output { code, stderr, .. } = script.run(command);
         assert!(
-            code != 0 && stderr.contains("must run release 0.12.0 or later"),
+            code != 0 && stderr.says(phrase!("must run release 0.12.0 or later")),
             "{command:?}: {code} {stderr}"
         );
     }

@@ -14,6 +14,8 @@ use crate::common::http::Request;
 use crate::common::parties::Parties;
 use crate::common::{Cluster, Output, Plan, StopOnDrop, eventually, gridseal};
 
+use phrases::{Only, Says as _, phrase};
+
 fn peers(mode: &str) -> String {
     format!("[tls]\npeers = \"{mode}\"\n")
 }
@@ -25,14 +27,14 @@ fn wait_for_notices(cluster: &Cluster, id: u64, expected: &[&str]) {
         let starts = notices
             .iter()
             .filter_map(|notice| notice.as_str()?.split(';').next());
-        starts.eq(expected.iter().copied()).then_some(())
+        starts.eq(expected.iter().copied().map(Only)).then_some(())
     });
 }
 
 #[track_caller]
 fn wait_for_log(cluster: &Cluster, id: u64, line: &str) {
     eventually(&format!("node {id} logs {line:?}"), SOON, || {
-        cluster.log(id).contains(line).then_some(())
+        cluster.log(id).says(line).then_some(())
     });
 }
 
@@ -65,8 +67,8 @@ fn a_cluster_turns_tls_on_node_by_node_under_writes() {
                 cluster.restart(id);
                 epoch(&cluster, &[id], epochs.next().expect("endless"));
                 let plain = plain.filter(|_| mode == "preferred");
-                let notice = plain.map(|ids| format!("peers that still connect in plain text: {ids}"));
-                wait_for_notices(&cluster, 1, notice.as_deref().as_slice());
+                let notice = plain.map(|ids| phrase!("peers that still connect in plain text: {ids}", ids));
+                wait_for_notices(&cluster, 1, notice.as_slice());
             }
         }
         drop(stop);
@@ -83,8 +85,12 @@ fn a_cluster_turns_tls_on_node_by_node_under_writes() {
     cluster.set_options(&peers("off"));
     cluster.terminate(3);
     cluster.spawn(3);
-    wait_for_log(&cluster, 3, "requires TLS, which node 3 doesn't offer");
-    wait_for_log(&cluster, 1, "node 3 doesn't offer TLS, which this node requires");
+    wait_for_log(&cluster, 3, phrase!("requires TLS, which node 3 doesn't offer"));
+    wait_for_log(
+        &cluster,
+        1,
+        phrase!("node 3 doesn't offer TLS, which this node requires"),
+    );
     epoch(&cluster, &[1, 2], 7);
 }
 
@@ -117,8 +123,12 @@ fn gate_keys_are_replaced_and_nodes_join_and_leave_under_tls() {
     cluster.kill9(2);
     member(&cluster, &["remove", "--id", "2"]);
     cluster.spawn(2);
-    wait_for_log(&cluster, 2, "this node was removed from the cluster");
-    wait_for_log(&cluster, 2, "refused: node 2 was removed from the cluster");
+    wait_for_log(&cluster, 2, phrase!("this node was removed from the cluster"));
+    wait_for_log(
+        &cluster,
+        2,
+        phrase!("refused: node 2 was removed from the cluster"),
+    );
     let applied = cluster.status(2).expect("it runs")["applied"].clone();
     member(&cluster, &["remove", "--id", "3"]);
     epoch(&cluster, &[1, 4], 4);
@@ -128,7 +138,7 @@ fn gate_keys_are_replaced_and_nodes_join_and_leave_under_tls() {
     let lost = make_key(&cluster, "new", "9");
     lead(&cluster, "1");
     member(&cluster, &["key", "--id", "4", "--key", &lost]);
-    wait_for_log(&cluster, 1, "which is revoked");
+    wait_for_log(&cluster, 1, phrase!("which is revoked"));
     let key = make_key(&cluster, "renew", "4");
     let text = fs::read_to_string(cluster.file()).expect("the cluster file");
     let pinned = text.replace("id = 4\n", &format!("id = 4\npublic_key = \"{key}\"\n"));
@@ -151,7 +161,7 @@ fn a_jointly_founded_cluster_checks_node_keys_whatever_its_files_say() {
     third.kill9();
     let Output { code, stderr, .. } = third.run(&["node", "--id", &id, "--peer-tls", "preferred"]);
     assert!(
-        code == 2 && stderr.contains("always requires TLS"),
+        code == 2 && stderr.says(phrase!("always requires TLS")),
         "{code} {stderr}"
     );
     third.ok(&["keys", "renew", "--id", &id]);
@@ -159,7 +169,7 @@ fn a_jointly_founded_cluster_checks_node_keys_whatever_its_files_say() {
     third.spawn();
     eventually("the others refuse the key", SOON, || {
         let logs = first.log() + &second.log();
-        logs.contains("doesn't know as registered").then_some(())
+        logs.says(phrase!("doesn't know as registered")).then_some(())
     });
 }
 
@@ -201,20 +211,20 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
     let trusting = ["--ca", ca.to_str().expect("UTF-8")];
     assert_eq!(call(&url, &trusting).code, 0);
     for (node, more, code, message) in [
-        (url.clone(), &[][..], 2, "issuer is not trusted"),
+        (url.clone(), &[][..], 2, phrase!("issuer is not trusted")),
         (
             url.replace("127.0.0.1", "localhost"),
             &trusting,
             2,
-            "not valid for name",
+            phrase!("not valid for name"),
         ),
         (
             url.clone(),
             &["--ca", &cluster.file()],
             2,
-            "expected certificates in PEM format",
+            phrase!("expected certificates in PEM format"),
         ),
-        (cluster.api(2), &[], 1, "this port serves HTTPS"),
+        (cluster.api(2), &[], 1, phrase!("this port serves HTTPS")),
     ] {
         // A node that stalls during the first handshake is reported as unavailable.
         let Output {
@@ -225,7 +235,7 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
             Some(call(&node, more)).filter(|output| output.code != 3)
         });
         assert!(
-            found == code && (stdout + &stderr).contains(message),
+            found == code && (stdout + &stderr).says(message),
             "{node}: {found} {stderr}"
         );
     }
@@ -272,35 +282,32 @@ fn a_node_with_unusable_certificate_files_does_not_start() {
         }
         let Output { code, stderr, .. } =
             cluster.cli(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
-        assert!(
-            code == 2 && stderr.contains(message),
-            "{files:?}: {code} {stderr}"
-        );
+        assert!(code == 2 && stderr.says(message), "{files:?}: {code} {stderr}");
     };
     refused(
         &["api.pem", "api.key"],
-        "its address must be api = \"https://127.0.0.1:",
+        phrase!("its address must be api = \"https://127.0.0.1:"),
     );
     let text = fs::read_to_string(cluster.file()).expect("the cluster file");
     fs::write(cluster.file(), text.replace("api = \"", "api = \"https://")).expect("the cluster file");
-    refused(&[], "has an https:// address but no certificate");
-    refused(&["none.pem", "api.key"], "none.pem: No such file");
-    refused(&["api.pem", "none.key"], "none.key: No such file");
+    refused(&[], phrase!("has an https:// address but no certificate"));
+    refused(&["none.pem", "api.key"], phrase!("none.pem: No such file"));
+    refused(&["api.pem", "none.key"], phrase!("none.key: No such file"));
     refused(
         &["api.key", "api.pem"],
-        "api.key: expected certificates in PEM format",
+        phrase!("api.key: expected certificates in PEM format"),
     );
     refused(
         &["api.pem", "empty.key"],
-        "empty.key: expected an unencrypted private key",
+        phrase!("empty.key: expected an unencrypted private key"),
     );
     refused(
         &["api.pem", "other.key"],
-        "other.key: this is not the key of the first certificate",
+        phrase!("other.key: this is not the key of the first certificate"),
     );
     refused(
         &["open.pem", "open.key"],
-        "open.key: all users can access this key (mode 644)",
+        phrase!("open.key: all users can access this key (mode 644)"),
     );
 }
 
@@ -320,16 +327,16 @@ fn sighup_reloads_the_certificate_unless_the_new_one_is_unusable() {
     assert_eq!(expires, 67_090_118_400_000, "the start of 4096");
     let hang_up = |line: &str| {
         rustix::process::kill_process(cluster.pid(1), rustix::process::Signal::HUP).expect("it runs");
-        eventually(line, SOON, || cluster.log(1).contains(line).then_some(()));
+        eventually(line, SOON, || cluster.log(1).says(line).then_some(()));
     };
 
     fs::write(cluster.path("api.key"), "").expect("a file");
-    hang_up("the previous one stays in use");
+    hang_up(phrase!("the previous one stays in use"));
     let trusted = fs::read_to_string(cluster.path("api.pem")).expect("a file");
     for (host, years, why) in [
-        ("127.0.0.1", [2000, 2001], "expired at 2001-01-01"),
-        ("127.0.0.1", [3000, 3001], "not valid before 3000-01-01"),
-        ("example.org", [2000, 3000], "doesn't name the host"),
+        ("127.0.0.1", [2000, 2001], phrase!("expired at 2001-01-01")),
+        ("127.0.0.1", [3000, 3001], phrase!("not valid before 3000-01-01")),
+        ("example.org", [2000, 3000], phrase!("doesn't name the host")),
     ] {
         certificate_for_years(&cluster, "api", host, years);
         hang_up(why);
@@ -338,11 +345,11 @@ fn sighup_reloads_the_certificate_unless_the_new_one_is_unusable() {
     certificate(&cluster, "api", "127.0.0.1");
     let chain = ["api.pem", "issuer.pem"].map(|name| fs::read_to_string(cluster.path(name)).expect("a file"));
     fs::write(cluster.path("api.pem"), chain.concat()).expect("a file");
-    hang_up("issuer's certificate expired at 2002-01-01");
+    hang_up(phrase!("issuer's certificate expired at 2002-01-01"));
     fs::write(cluster.path("api.pem"), trusted).expect("a file");
     assert!(status().is_some());
     certificate(&cluster, "api", "127.0.0.1");
     assert!(status().is_none(), "the client trusts only the new certificate");
-    hang_up("reloaded the HTTPS certificate");
+    hang_up(phrase!("reloaded the HTTPS certificate"));
     assert!(status().is_some());
 }

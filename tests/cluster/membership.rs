@@ -3,6 +3,7 @@
 
 use crate::common::cluster::SOON;
 use crate::common::{Cluster, Output, Plan, eventually, gridseal};
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 pub(super) fn member(cluster: &Cluster, arguments: &[&str]) -> String {
@@ -117,7 +118,7 @@ fn each_proof_holds_against_the_voters_of_its_time(cluster: &Cluster, node: u64)
             stderr,
         } = cluster.cli(&[&["keys", "voters"], more].concat());
         assert!(
-            code == 0 && stderr.contains("a trusted source"),
+            code == 0 && stderr.says(phrase!("a trusted source")),
             "{code} {stderr}"
         );
         std::fs::write(file, keys).expect("the keys");
@@ -175,7 +176,7 @@ fn with_one_node_dead_no_change_that_would_stop_the_cluster_is_accepted() {
             id,
         ]);
         assert!(
-            code == 1 && stderr.contains("409 no_majority_left") && stderr.contains("without [3]"),
+            code == 1 && stderr.contains("409 no_majority_left") && stderr.says(phrase!("without [3]")),
             "{code} {stderr}"
         );
     }
@@ -185,7 +186,7 @@ fn with_one_node_dead_no_change_that_would_stop_the_cluster_is_accepted() {
         &cluster,
         &["add", "--id", "4", "--peer", &cluster.peer(4), "--key", &key],
     );
-    assert!(refused(&cluster, 1, &["promote", "--id", "4"]).contains("without [3, 4]"));
+    assert!(refused(&cluster, 1, &["promote", "--id", "4"]).says(phrase!("without [3, 4]")));
     assert_eq!(members(&cluster), json!({"voters": [1, 2, 3], "learners": [4]}));
     epoch(&cluster, &[1, 2], 1);
     cluster.certified(&[1, 2], 1);
@@ -202,12 +203,12 @@ fn a_mistyped_id_costs_no_node_its_key_and_status_shows_a_key_that_is_not_regist
         1,
         &["add", "--id", "2", "--peer", "127.0.0.1:1", "--key", &key],
     );
-    assert!(error.contains("node 2 is already a member"), "{error}");
+    assert!(error.says(phrase!("node 2 is already a member")), "{error}");
     for arguments in [
         ["key", "--id", "7", "--key", &key],
         ["address", "--id", "7", "--peer", "127.0.0.1:1"],
     ] {
-        assert!(refused(&cluster, 1, &arguments).contains("there is no node 7"));
+        assert!(refused(&cluster, 1, &arguments).says(phrase!("there is no node 7")));
     }
     let error = refused(
         &cluster,
@@ -217,7 +218,10 @@ fn a_mistyped_id_costs_no_node_its_key_and_status_shows_a_key_that_is_not_regist
     assert!(error.contains("host:port"), "{error}");
     epoch(&cluster, &[1, 2], 1);
     cluster.certified(&[1, 2], 1);
-    cluster.status_shows(0, &["The ledger's time is", "Clock skew: node 1"]);
+    cluster.status_shows(
+        0,
+        &[phrase!("The ledger's time is"), phrase!("Clock skew: node 1")],
+    );
 
     // Restarted before the new key is registered.
     let key = make_key(&cluster, "renew", "2");
@@ -231,11 +235,23 @@ fn a_mistyped_id_costs_no_node_its_key_and_status_shows_a_key_that_is_not_regist
         &cluster,
         &["key", "--id", "2", "--key", &make_key(&cluster, "renew", "2")],
     );
-    cluster.status_shows(1, &["Node 2 signs with a key", "revoked; restart the node"]);
+    cluster.status_shows(
+        1,
+        &[
+            phrase!("Node 2 signs with a key"),
+            phrase!("revoked; restart the node"),
+        ],
+    );
     cluster.kill9(2);
     cluster.set_options("[seal]\nauto = true\n");
     cluster.restart(2);
-    cluster.status_shows(1, &["Node 2 has [seal] auto = true", "node 1 has auto = false"]);
+    cluster.status_shows(
+        1,
+        &[
+            phrase!("Node 2 has [seal] auto = true"),
+            phrase!("node 1 has auto = false"),
+        ],
+    );
 }
 
 #[test]
@@ -253,10 +269,10 @@ fn gate_a_voter_that_joined_later_moves_and_leads() {
     let peer = cluster.move_listener(3);
     cluster.spawn(3);
     epoch(&cluster, &[1, 2], 1);
-    cluster.status_shows(0, &["node 3 only dials out"]);
+    cluster.status_shows(0, &[phrase!("node 3 only dials out")]);
     member(&cluster, &["address", "--id", "3", "--peer", &peer]);
     eventually("the others dial its new address", SOON, || {
-        (!cluster.status_shows(0, &[]).contains("only dials out")).then_some(())
+        (cluster.status_shows(0, &[]).omits(phrase!("only dials out"))).then_some(())
     });
     leads_from_there(&cluster, 2);
     // By the cluster file, as a founder does.
@@ -273,7 +289,7 @@ fn removed_nodes_say_so_and_leave_the_cluster_file() {
     // One founder is down during its removal, the other is not.
     cluster.kill9(2);
     member(&cluster, &["remove", "--id", "2"]);
-    cluster.status_shows(3, &["Node 2 was removed"]);
+    cluster.status_shows(3, &[phrase!("Node 2 was removed")]);
     cluster.spawn(2);
     let says_so = |cluster: &Cluster, id| {
         eventually("it knows", SOON, || {
@@ -283,18 +299,21 @@ fn removed_nodes_say_so_and_leave_the_cluster_file() {
             .try_call(id, "asset.upsert", &json!({"assetId": "a"}))
             .expect("an answer");
         assert!(
-            answer.status == 503 && answer.body.to_string().contains("was removed"),
+            answer.status == 503 && answer.body.to_string().says(phrase!("was removed")),
             "{}",
             answer.body
         );
         eventually("it logs it", SOON, || {
-            cluster.log(id).contains("was removed").then_some(())
+            cluster.log(id).says(phrase!("was removed")).then_some(())
         });
     };
     says_so(&cluster, 2);
     member(&cluster, &["remove", "--id", "1"]);
     says_so(&cluster, 1);
-    cluster.status_shows(3, &["Node 1 was removed", "delete its [[node]]"]);
+    cluster.status_shows(
+        3,
+        &[phrase!("Node 1 was removed"), phrase!("delete its [[node]]")],
+    );
     cluster.unlist(1);
     cluster.unlist(2);
     cluster.kill9(3);
@@ -309,7 +328,10 @@ fn a_cluster_is_not_founded_by_a_file_that_lacks_a_founder() {
     let whole = std::fs::read(cluster.file()).expect("the file");
     cluster.unlist(2);
     let Output { code, stderr, .. } = cluster.cli(&["node", "--id", "1", "--data", &cluster.data()]);
-    assert!(code == 2 && stderr.contains("has no node 2"), "{code} {stderr}");
+    assert!(
+        code == 2 && stderr.says(phrase!("has no node 2")),
+        "{code} {stderr}"
+    );
     // The mistake leaves nothing behind that keeps the node from starting.
     std::fs::write(cluster.file(), whole).expect("the file");
     cluster.spawn(1);

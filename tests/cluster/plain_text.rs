@@ -4,6 +4,7 @@
 use std::fs;
 use std::path::Path;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -85,7 +86,7 @@ fn a_party_without_a_certificate_is_told_to_renew_its_card() {
     fs::write(dir.join("coop.card"), card.stdout).expect("written");
     assert_eq!(run(dir, "keys genesis coop.card --zone UTC").code, 0);
 
-    assert!(assert_stops(run(dir, "node"), 1).contains("--host and --renew"));
+    assert!(assert_stops(run(dir, "node"), 1).says(phrase!("--host and --renew")));
     let Output { code, stderr, .. } = run(dir, "keys certificates");
     assert!(code == 2 && stderr.contains("keys card"), "{stderr}");
 }
@@ -101,7 +102,7 @@ fn a_node_gets_a_certificate_that_is_renewed_while_it_runs_and_listed_by_a_backu
     assert!(
         run(&dir, "keys certificates")
             .stdout
-            .contains("Nothing has changed")
+            .says(phrase!("Nothing has changed"))
     );
     cluster.spawn(1);
     assert_eq!(run(&dir, "status --wait").code, 0);
@@ -115,7 +116,7 @@ fn a_node_gets_a_certificate_that_is_renewed_while_it_runs_and_listed_by_a_backu
     eventually("the node serves the new certificate", SOON, || {
         run(&dir, &with_old_bundle)
             .stderr
-            .contains("not trusted")
+            .says(phrase!("not trusted"))
             .then_some(())
     });
 

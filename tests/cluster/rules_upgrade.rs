@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
+use phrases::{Only, Says as _, phrase};
 use serde_json::{Value, json};
 
 use crate::common::cluster::SOON;
@@ -142,7 +143,7 @@ fn an_admin_adopts_rules_from_the_command_line() {
     let Output { code, stderr, .. } = cluster.cli(&["rules", "adopt", "7", "--data", &data]);
     assert_eq!(code, 1, "{stderr}");
     assert!(
-        stderr.contains("supports rules 1 to 6, and rules 1 are in force"),
+        stderr.says(phrase!("supports rules 1 to 6, and rules 1 are in force")),
         "{stderr}"
     );
     // Each node says first what it knows.
@@ -150,13 +151,12 @@ fn an_admin_adopts_rules_from_the_command_line() {
         let said = cluster.cli(&["rules", "show"]).stdout;
         said.contains("gridseal rules adopt 6").then_some(said)
     });
-    assert!(said.starts_with("Rules 1 are in force."), "{said}");
+    assert!(said.says_first(phrase!("Rules 1 are in force.")), "{said}");
     cluster.status_shows(0, &["gridseal rules adopt 6"]);
     let Output { code, stdout, stderr } = cluster.cli(&["rules", "adopt", "6", "--data", &data]);
-    assert_eq!(
-        (code, stdout.as_str()),
-        (0, "Rules 6 are in force.\n"),
-        "{stderr}"
+    assert!(
+        code == 0 && stdout == Only(phrase!("Rules 6 are in force.\n")),
+        "{code}: {stdout}{stderr}"
     );
     let unsigned: Value = cluster.call(1, "cluster.adoptRules", &json!({"rules": 6})).body;
     assert!(unsigned["error"].is_object(), "{unsigned}");
@@ -188,10 +188,9 @@ fn a_new_cluster_works_by_the_newest_rules_from_its_first_write() {
         &json!({"meterId": "roof", "epoch": 2, "drawn": -7, "label": "day"}),
     );
     let Output { code, stdout, stderr } = cluster.cli(&["rules", "adopt", "6", "--data", &cluster.data()]);
-    assert_eq!(
-        (code, stdout.as_str()),
-        (0, "Rules 6 are in force.\n"),
-        "{stderr}"
+    assert!(
+        code == 0 && stdout == Only(phrase!("Rules 6 are in force.\n")),
+        "{code}: {stdout}{stderr}"
     );
     cluster.ok(3, "cluster.adoptRules", &json!({"rules": 6}));
     seal(&cluster, 2);
@@ -204,16 +203,16 @@ fn a_genesis_keeps_the_rules_that_it_was_made_with() {
     let mut cluster = Plan::nodes(1).rules(1).prepare();
     let data = cluster.data();
     for (option, expected) in [
-        ("--rules=2", "starts the cluster with rules 1"),
+        ("--rules=2", phrase!("starts the cluster with rules 1")),
         ("--rules=7", "1..=6"),
     ] {
         let Output { code, stderr, .. } = cluster.cli(&["keys", "init", "--data", &data, option]);
-        assert!(code == 2 && stderr.contains(expected), "{code} {stderr}");
+        assert!(code == 2 && stderr.says(expected), "{code} {stderr}");
     }
     let Output { code, stderr, .. } =
         cluster.cli(&["up", "--data", &data, "--once", "--no-demo", "--rules=2"]);
     assert!(
-        code == 2 && stderr.contains("starts the cluster with rules 1"),
+        code == 2 && stderr.says(phrase!("starts the cluster with rules 1")),
         "{code} {stderr}"
     );
     for again in [&["keys", "init"][..], &["up", "--once", "--no-demo"]] {
@@ -223,7 +222,7 @@ fn a_genesis_keeps_the_rules_that_it_was_made_with() {
     let Output { code, stderr, .. } =
         cluster.cli(&["up", "--data", &data, "--once", "--no-demo", "--rules=2"]);
     assert!(
-        code == 0 && stderr.contains("this one keeps rules 1"),
+        code == 0 && stderr.says(phrase!("this one keeps rules 1")),
         "{code} {stderr}"
     );
     cluster.restart(1);
@@ -253,7 +252,7 @@ fn rules_3_end_overbuying_and_leave_sealed_epochs_as_they_are() {
     };
     assert_eq!(sold_to_ben(&cluster, 1, 100), 1100);
     let status = cluster.cli(&["status"]).stdout;
-    assert!(status.contains("Newer rules are recommended"), "{status}");
+    assert!(status.says(phrase!("Newer rules are recommended")), "{status}");
     cluster.adopt_rules(3);
     assert_eq!(sold_to_ben(&cluster, 2, 100), 100);
     cluster.drop_log(&[1]);

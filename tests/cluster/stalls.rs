@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::membership::{add_voter, epoch, member};
@@ -39,7 +40,7 @@ fn lose_two_nodes(cluster: &mut Cluster) {
 fn gate_the_remaining_voters_certify_the_last_blocks_once_they_are_endorsed() {
     let mut cluster = Plan::nodes(5).start();
     lose_two_nodes(&mut cluster);
-    cluster.status_shows(1, &["the new voters lack an endorsement"]);
+    cluster.status_shows(1, &[phrase!("the new voters lack an endorsement")]);
     assert_eq!(cluster.blocks(1).expect("a response").len(), 1);
     member(&cluster, &["endorse"]);
     assert_eq!(cluster.certified(&[1, 2, 3], 2)[1]["count"], 0);
@@ -72,12 +73,12 @@ fn gate_a_replacement_catches_up_if_rules_4_were_adopted_over_uncertified_blocks
     let out = cluster.status_shows(
         1,
         &[
-            "Node 6 is stuck at entry 0",
-            "because the voters lack an endorsement",
+            phrase!("Node 6 is stuck at entry 0"),
+            phrase!("because the voters lack an endorsement"),
         ],
     );
     assert!(
-        !out.contains("firewall") && !out.contains("registered key"),
+        !out.contains("firewall") && out.omits(phrase!("registered key")),
         "{out}"
     );
     member(&cluster, &["endorse"]);
@@ -95,7 +96,7 @@ fn a_new_node_that_would_seal_does_not_start_without_the_gateway_key() {
         cluster.spawn(2);
         assert_eq!(cluster.wait_exit(2).code(), Some(2));
     }
-    assert!(cluster.log(2).contains("gateway.key is missing"));
+    assert!(cluster.log(2).says(phrase!("gateway.key is missing")));
     fs::rename(&elsewhere, &key).expect("the key");
     cluster.restart(2);
     cluster.status_shows(0, &[]);
@@ -117,7 +118,7 @@ fn gate_a_lost_gateway_key_and_the_overdue_epoch_are_reported_until_a_policy_is_
     call("balancing.setSettlement meterId=roof epoch=7 drawn=5 label=grid");
     assert!(
         !cluster
-            .status_shows(1, &["Node 1 has no valid gateway key"])
+            .status_shows(1, &[phrase!("Node 1 has no valid gateway key")])
             .contains("overdue")
     );
     eventually("the metric shows it", SOON, || {
@@ -127,7 +128,7 @@ fn gate_a_lost_gateway_key_and_the_overdue_epoch_are_reported_until_a_policy_is_
             .contains("\ngridseal_seal_overdue 1")
             .then_some(())
     });
-    cluster.status_shows(1, &["epoch 7 is overdue"]);
+    cluster.status_shows(1, &[phrase!("epoch 7 is overdue")]);
 
     call("access.setSealPolicy auto=true grace_epochs=1 correction_epochs=100");
     cluster.status_shows(0, &[]);
@@ -145,7 +146,7 @@ fn status_names_the_key_to_pin_after_all_founders_have_left() {
     cluster.unlist(1);
     add_learner(&mut cluster, 3);
     cluster.spawn(3);
-    let out = cluster.status_shows(3, &["Node 3 lacks a pinned key", &pin]);
+    let out = cluster.status_shows(3, &[phrase!("Node 3 lacks a pinned key"), &pin]);
     assert!(!out.contains("firewall") && !out.contains("network"), "{out}");
 
     let file = fs::read_to_string(cluster.file()).expect("the cluster file");

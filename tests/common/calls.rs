@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use phrases::Says as _;
 use serde_json::{Value, json};
 
 use super::Output;
@@ -169,7 +170,7 @@ impl Cluster {
             || {
                 let Output { code, stdout, stderr } = self.cli(&["status"]);
                 println!("{code} {stdout}{stderr}");
-                (code == expected && parts.iter().all(|part| stdout.contains(part))).then_some(stdout)
+                (code == expected && parts.iter().all(|part| stdout.says(part))).then_some(stdout)
             },
         )
     }

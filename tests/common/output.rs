@@ -44,3 +44,25 @@ pub struct JsonOutput {
     pub json: Value,
     pub stderr: String,
 }
+
+impl JsonOutput {
+    /// Asserts that the command has stopped, and that these are among its causes, each with exactly its name and
+    /// facts.
+    #[track_caller]
+    pub fn assert_stopped_by(&self, expected: &[Value]) {
+        assert_eq!(self.code, 1, "{}", self.stderr);
+
+        let mut causes = self.json["causes"].as_array().expect(&self.stderr).clone();
+        for cause in causes.iter_mut().filter_map(Value::as_object_mut) {
+            cause.remove("message");
+            cause.remove("remedies");
+        }
+        for cause in expected {
+            assert!(
+                causes.contains(cause),
+                "{cause} is not in {}",
+                Value::from(&causes[..])
+            );
+        }
+    }
+}

@@ -3,6 +3,8 @@
 
 use std::fs;
 
+use phrases::{Says as _, phrase};
+
 use super::parties::{relocate, run, run_json, start};
 use super::{extract, fixtures};
 use crate::common::parties::Party;
@@ -17,7 +19,7 @@ fn recorded_invoices_verify_and_are_computed_again_unchanged() {
         start(&mut nodes);
         let [node] = &nodes;
         let plan = run(node, "community plan");
-        assert!(plan.starts_with("No changes"), "{plan}");
+        assert!(plan.says_first(phrase!("No changes")), "{plan}");
 
         for month in ["2024-05", "2024-06"] {
             run(node, &format!("community bill --month {month} --out again"));
@@ -67,7 +69,7 @@ fn recorded_invoices_verify_and_are_computed_again_unchanged() {
             &format!("verify later/2024-07/{prefix}2024-07-0003-3.proof.json --genesis data/genesis.json"),
         );
         assert!(
-            verdict.contains(&format!("amending no. {prefix}2024-05-0003")),
+            verdict.says(phrase!("amending no. {prefix}2024-05-0003", prefix)),
             "{verdict}"
         );
         assert_eq!(run_json(node, "audit --json")["billing_runs"], 3);

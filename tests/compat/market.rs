@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 
 use super::parties::{FIRST, check_responses, relocate, run, run_json, start};
@@ -89,7 +90,7 @@ fn a_backup_with_a_certified_snapshot_is_restored_without_its_open_books() {
     with_node("market.tar.gz", |nodes| {
         run(&nodes[0], "audit --from backup");
         let report = run(&nodes[0], "recover --from backup --yes");
-        assert!(!report.contains("has no certificate"), "{report}");
+        assert!(report.omits(phrase!("has no certificate")), "{report}");
         start(nodes);
         let [node] = &*nodes;
         assert_eq!(book(node, FIRST + 12)["volume"], 800);

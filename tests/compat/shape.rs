@@ -4,6 +4,7 @@
 //! and text that isn't JSON become `<words>`, since programs use codes and fields. Help texts are reduced to
 //! their flags, the OpenAPI document to its names, and metrics to names and types.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Map, Value, json};
 
 /// The answer's text: JSON, lines of JSON, words, or nothing.
@@ -142,7 +143,7 @@ pub(crate) fn flags(help: &str) -> Value {
     let mut commands = false;
     for line in help.lines() {
         if !line.starts_with(' ') {
-            commands = line.to_lowercase().contains("commands") && line.ends_with(':');
+            commands = line.to_lowercase().says(phrase!("commands")) && line.ends_with(':');
         }
         let words = line
             .split([' ', ',', '[', ']', '='])

@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::differences::assert_unchanged;
@@ -140,7 +141,7 @@ pub(crate) fn opens(archive: &Path) {
     cluster.ids().into_iter().for_each(|id| cluster.kill9(id));
     let Output { code, stdout, stderr } = cluster.cli(&["recover", "--yes", "--data", &cluster.data()]);
     assert!(
-        code == 0 && !stdout.contains("has no certificate"),
+        code == 0 && stdout.omits(phrase!("has no certificate")),
         "{stdout}{stderr}"
     );
 }

@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 
 use ledger::Role;
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::{command, has_estimates, meter, one_sided_bill, trading, work};
@@ -52,13 +53,13 @@ fn totals_beyond_the_budget_wait_and_are_sent_in_parts_that_fit() {
     let Output { code, stderr, .. } = run(grid, &config, &readings);
     assert_eq!(code, 1, "{stderr}");
     assert!(
-        stderr.contains("8 total(s) of coop/roof wait") && stderr.contains("access.setLimits"),
+        stderr.says(phrase!("8 total(s) of coop/roof wait")) && stderr.contains("access.setLimits"),
         "{stderr}"
     );
 
     set_budget(16_000);
     let Output { code, stderr, .. } = run(grid, &config, &[]);
-    assert!(code == 0 && stderr.contains("booked 8 total(s)"), "{stderr}");
+    assert!(code == 0 && stderr.says(phrase!("booked 8 total(s)")), "{stderr}");
     let bill = one_sided_bill(coop, "coop/roof", first..first + 8);
     assert!(bill["fedInKwh"] == "0.640" && !has_estimates(&bill), "{bill}");
 }
@@ -98,11 +99,11 @@ fn old_and_refused_totals_wait_until_they_are_released() {
     ]);
     assert_eq!(code, 1, "{stderr}");
     for part in [
-        "3 total(s) of coop/roof wait",
-        "1 total(s) of factory/roof wait",
-        "1 total(s) of stranger wait",
+        phrase!("3 total(s) of coop/roof wait"),
+        phrase!("1 total(s) of factory/roof wait"),
+        phrase!("1 total(s) of stranger wait"),
     ] {
-        assert!(stderr.contains(part), "{part} in {stderr}");
+        assert!(stderr.says(part), "{part} in {stderr}");
     }
     assert_eq!(
         one_sided_bill(factory, "factory/roof", recent..recent + 2)["drawnKwh"],
@@ -121,7 +122,7 @@ fn old_and_refused_totals_wait_until_they_are_released() {
         work(party, &format!("approve {}", digest(&stderr)));
     }
     let Output { code, stderr, .. } = forward(&[]);
-    assert!(code == 0 && stderr.contains("booked 5 total(s)"), "{stderr}");
+    assert!(code == 0 && stderr.says(phrase!("booked 5 total(s)")), "{stderr}");
     let bill = one_sided_bill(coop, "coop/roof", old..old + 3);
     assert!(bill["fedInKwh"] == "0.600" && has_estimates(&bill), "{bill}");
 }
@@ -138,7 +139,7 @@ fn another_folders_totals_stay_until_they_are_released() {
     let config = format!("data = 'second'\n{config}");
     let Output { code, stderr, .. } = run(grid, &config, &readings(120));
     assert!(
-        code == 1 && stderr.contains("4 total(s) of coop/roof wait"),
+        code == 1 && stderr.says(phrase!("4 total(s) of coop/roof wait")),
         "{stderr}"
     );
     assert_eq!(
@@ -151,7 +152,7 @@ fn another_folders_totals_stay_until_they_are_released() {
         .find(|part| part.starts_with("replace_folders"))
         .expect(&stderr);
     let Output { code, stderr, .. } = run(grid, &format!("{release}\n{config}"), &[]);
-    assert!(code == 0 && stderr.contains("booked 4 total(s)"), "{stderr}");
+    assert!(code == 0 && stderr.says(phrase!("booked 4 total(s)")), "{stderr}");
     assert_eq!(
         one_sided_bill(coop, "coop/roof", first..first + 4)["fedInKwh"],
         "0.480"

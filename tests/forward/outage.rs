@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::broker::Broker;
@@ -64,7 +65,7 @@ fn external_bills_after_an_outage_equal_those_of_an_undisturbed_site() {
     let second = command(&parties.all[0], &site).output().expect("it runs");
     assert!(
         second.status.code() == Some(2)
-            && String::from_utf8_lossy(&second.stderr).contains("another forwarder"),
+            && String::from_utf8_lossy(&second.stderr).says(phrase!("another forwarder")),
         "{second:?}"
     );
 

@@ -7,6 +7,7 @@ use std::process::Stdio;
 
 use ledger::Role;
 use local_cluster::read_log;
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::held::run;
@@ -78,7 +79,9 @@ fn gate_a_running_forwarder_restores_the_bill_after_three_lost_days() {
     recover(&mut parties);
     report(293..=293);
     eventually("the forwarder has sent totals again", SOON, || {
-        read_log(&forwarder.log).contains("total(s) again").then_some(())
+        read_log(&forwarder.log)
+            .says(phrase!("total(s) again"))
+            .then_some(())
     });
     // On a busy machine, a failed round leaves the rest to the next.
     eventually("the bill is as before", SOON, || {
@@ -131,15 +134,15 @@ fn gate_resent_totals_wait_for_a_lost_role_and_a_lost_consent() {
     assert_eq!(code, 1, "{stderr}");
     let since = jiff::Timestamp::from_second((old * 900).cast_signed()).expect("a time");
     for part in [
-        &format!("sent 1 total(s) again, of those kept from {since} on"),
-        "3 total(s) of coop/roof wait",
-        "1 total(s) of new wait",
+        phrase!("sent 1 total(s) again, of those kept from {since} on", since),
+        phrase!("3 total(s) of coop/roof wait"),
+        phrase!("1 total(s) of new wait"),
     ] {
-        assert!(stderr.contains(part), "{part} in {stderr}");
+        assert!(stderr.says(part), "{part} in {stderr}");
     }
 
     let log = release(&parties, &stderr);
-    assert!(log.contains("sent 4 total(s) again"), "{log}");
+    assert!(log.says(phrase!("sent 4 total(s) again")), "{log}");
     assert_eq!(
         one_sided_bill(coop, "coop/roof", old..old + 3)["fedInKwh"],
         "0.600"
@@ -161,7 +164,7 @@ fn a_folder_that_moves_to_another_cluster_warns_and_delivers_only_new_totals() {
         &grid.dir.join("forward-data"),
     );
     let Output { code, stderr, .. } = run(grid, &config, &[("coop/roof", first + 2, 1_290)]);
-    assert!(code == 0 && stderr.contains("another cluster"), "{stderr}");
+    assert!(code == 0 && stderr.says(phrase!("another cluster")), "{stderr}");
     assert_eq!(
         one_sided_bill(coop, "coop/roof", first..first + 2)["fedInKwh"],
         "0.040"
@@ -184,7 +187,7 @@ fn a_run_with_nothing_to_deliver_succeeds_during_an_outage() {
         .expect("it runs");
     let log = String::from_utf8_lossy(&output.stderr);
     assert!(
-        output.status.success() && log.contains("only a later run"),
+        output.status.success() && log.says(phrase!("only a later run")),
         "{log}"
     );
 }

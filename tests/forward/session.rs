@@ -1,6 +1,7 @@
 //! The forwarder's session and connection at the broker.
 
 use local_cluster::read_log;
+use phrases::{Says as _, phrase};
 
 use super::broker::Broker;
 use super::{Forwarder, meter, trading};
@@ -76,7 +77,7 @@ fn external_a_refused_certificate_is_explained() {
     forwarder.wait_for("problems_total{kind=\"broker\"}", 1);
     let log = read_log(&forwarder.log);
     assert!(
-        log.contains("its certificate is refused") && log.contains("subjectAltName=IP:127."),
+        log.says(phrase!("its certificate is refused")) && log.contains("subjectAltName=IP:127."),
         "{log}"
     );
 }

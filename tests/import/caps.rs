@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use phrases::{Says as _, phrase};
 use rand_xoshiro::SplitMix64;
 use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
@@ -75,7 +76,7 @@ fn a_bill_awaits_an_earlier_epoch_which_sealing_its_own_period_includes() {
 
     let said = node.command(&format!("seal --at {}", FIRST + 3)).stdout;
     assert!(
-        said.contains("1 of 1 epochs") && said.contains("So did 1 epoch outside"),
+        said.says(phrase!("1 of 1 epochs")) && said.says(phrase!("So did 1 epoch outside")),
         "{said}"
     );
     assert_eq!(node.due(3, 3), "0.300000");

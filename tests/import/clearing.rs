@@ -1,5 +1,6 @@
 //! Undoing wrong imports, and the notes that lead there.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::estimates::{LOCATION, message};
@@ -141,8 +142,14 @@ fn clearing_keeps_and_names_live_values_and_other_periods() {
     let cleared = node.clear("mill --keep-label own");
     let notes = cleared.stderr;
     assert_eq!(cleared.json, json!({"cleared": 1, "kept": 4, "sealedEpochs": 0}));
-    for named in ["\"virtual_1\"", "\"live\"", "\"drawn\"", "\"own\"", "right after"] {
-        assert!(notes.contains(named), "{named}: {notes}");
+    for named in [
+        "\"virtual_1\"",
+        "\"live\"",
+        "\"drawn\"",
+        "\"own\"",
+        phrase!("right after"),
+    ] {
+        assert!(notes.says(named), "{named}: {notes}");
     }
     assert_eq!(node.metered("mill", 0), Metered::only_drawn(15));
 
@@ -189,7 +196,7 @@ fn a_call_names_the_label_that_its_value_adds_to() {
             ))
             .stderr;
         assert_eq!(
-            notes.contains("900 Wh under the label \"consumption\""),
+            notes.says(phrase!("900 Wh under the label \"consumption\"")),
             is_named,
             "{notes}"
         );

@@ -1,5 +1,6 @@
 //! Energy counts once, however often and under whichever heading it is imported.
 
+use phrases::{Says as _, phrase};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -120,7 +121,9 @@ fn another_heading_or_format_is_known_or_a_correction() {
         }
     );
     assert!(
-        notes.contains("\"Gemessener Verbrauch\" in the ledger, 1 value (400 Wh): replaced"),
+        notes.says(phrase!(
+            "\"Gemessener Verbrauch\" in the ledger, 1 value (400 Wh): replaced"
+        )),
         "{notes}"
     );
     assert_eq!(node.import(&ha, &[&better]).counts, Counts::only_known(3));
@@ -245,7 +248,7 @@ fn a_net_file_names_the_other_directions_value_that_it_keeps() {
     for _ in 0..2 {
         let notes = node.import(&["--meter", "m"], &[&net]).notes;
         assert!(
-            notes.contains("\"feed-in\" in the ledger, 1 value (700 Wh): kept"),
+            notes.says(phrase!("\"feed-in\" in the ledger, 1 value (700 Wh): kept")),
             "{notes}"
         );
         assert_eq!(
@@ -302,7 +305,7 @@ fn values_of_other_clients_are_replaced_only_on_request() {
         let Imported { counts, notes } = node.import(&["--meter", meter], &[&file]);
         assert_eq!(counts, Counts::only_known(2));
         assert_eq!(node.metered(meter, 0), Metered::only_drawn(sum));
-        assert_eq!(notes.contains("kept, although"), meter == "kept", "{notes}");
+        assert_eq!(notes.says(phrase!("kept, although")), meter == "kept", "{notes}");
     }
 }
 
@@ -408,7 +411,7 @@ fn files_of_the_same_name_do_not_overwrite_each_other() {
     ] {
         assert!(code == 2 && stdout.is_empty(), "{stdout}{stderr}");
         assert!(
-            stderr.contains(&format!("{anna} and {ben} differ")) && stderr.contains("--meter"),
+            stderr.says(phrase!("{anna} and {ben} differ", anna, ben)) && stderr.contains("--meter"),
             "{stderr}"
         );
     }

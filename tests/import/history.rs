@@ -4,6 +4,7 @@ use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::sync::mpsc;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::quantities::SealCounts;
@@ -87,7 +88,7 @@ impl Node {
         let [from, to] = [FIRST, FIRST + 199].map(|epoch| epoch.to_string());
         let Observed { code, text, actions } =
             self.observe(&["seal", "--from", &from, "--to", &to], |body| (200, body));
-        assert!(code == 0 && text.starts_with(expected), "{text}");
+        assert!(code == 0 && text.says_first(expected), "{text}");
         actions.iter().any(|action| action == "balancing.sealEpochs")
     }
 }
@@ -139,7 +140,7 @@ fn gate_known_values_are_read_together_unless_the_node_cannot_answer_so() {
     for (case, rewrite, reads_journals) in nodes {
         let Observed { code, text, actions } = node.observe(&["import", &file], rewrite);
         assert!(
-            code == 0 && text.starts_with("0 values are new, 0 changed, 800 were known"),
+            code == 0 && text.says_first(phrase!("0 values are new, 0 changed, 800 were known")),
             "{case}: {text}"
         );
         assert_eq!(
@@ -149,7 +150,10 @@ fn gate_known_values_are_read_together_unless_the_node_cannot_answer_so() {
         );
     }
     let Observed { code, text, .. } = node.observe(&["import", &file], |body| (200, json!([body[1]])));
-    assert!(code != 0 && text.contains("the request didn't name"), "{text}");
+    assert!(
+        code != 0 && text.says(phrase!("the request didn't name")),
+        "{text}"
+    );
 
     // A refusal must not be taken for an empty ledger.
     let refuse: Rewrite = |_| {
@@ -166,7 +170,7 @@ fn gate_known_values_are_read_together_unless_the_node_cannot_answer_so() {
 #[ignore = "long: run by `.ci/run`"]
 fn gate_history_stays_up_to_date_after_a_contract_of_others_and_a_restart() {
     let mut node = Node::with_history();
-    assert!(!node.seals_again("0 of 200"));
+    assert!(!node.seals_again(phrase!("0 of 200")));
     let first = FIRST.to_string();
     for (under, expected) in [("seller", 0), ("sellre", 1)] {
         let arguments = ["seal", "--from", &first, "--to", &first, "--under", under];
@@ -175,7 +179,7 @@ fn gate_history_stays_up_to_date_after_a_contract_of_others_and_a_restart() {
     }
     let terms = json!({"assetId": "barn", "partnerId": "dairy", "direction": "to", "delivery": "matched", "energy": 9});
     node.0.ok(1, "contract.add", &terms);
-    assert!(!node.seals_again("0 of 200"));
+    assert!(!node.seals_again(phrase!("0 of 200")));
 
     let cache = node.0.path("data/node-1/cache/checked-epochs");
     let first = eventually("the cache is written", SOON, || std::fs::read(&cache).ok());
@@ -186,7 +190,7 @@ fn gate_history_stays_up_to_date_after_a_contract_of_others_and_a_restart() {
     });
     node.0.kill9(1);
     node.0.restart(1);
-    assert!(!node.seals_again("0 of 200"));
+    assert!(!node.seals_again(phrase!("0 of 200")));
 
     let terms = json!({"assetId": "seller", "partnerId": "buyer", "direction": "to", "energy": 9, "valid_from": FIRST + 190});
     node.0.ok(1, "contract.add", &terms);
@@ -194,5 +198,5 @@ fn gate_history_stays_up_to_date_after_a_contract_of_others_and_a_restart() {
     node.0.kill9(1);
     std::fs::write(&cache, first).expect("an outdated cache");
     node.0.restart(1);
-    assert!(node.seals_again("10 of 200"));
+    assert!(node.seals_again(phrase!("10 of 200")));
 }

@@ -1,5 +1,6 @@
 //! What the command says about a file, and saved layouts.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::quantities::Metered;
@@ -18,7 +19,9 @@ fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
     let Output { code, stdout, stderr } = gridseal(&["import", "--dry-run", "--json", &day]);
     assert_eq!(code, 0, "{stderr}");
     assert!(
-        stderr.contains("day.csv: quarter-hours of Europe/Vienna, kWh drawn, 1 meter"),
+        stderr.says(phrase!(
+            "day.csv: quarter-hours of Europe/Vienna, kWh drawn, 1 meter"
+        )),
         "{stderr}"
     );
     let values: Vec<Value> = stdout
@@ -61,7 +64,7 @@ fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
     );
     let Output { code, stdout, stderr } = gridseal(&["import", "--dry-run", "--json", &bad]);
     assert!(
-        code == 2 && stdout.is_empty() && stderr.contains("bad.csv: line 4: \"kaputt\""),
+        code == 2 && stdout.is_empty() && stderr.says(phrase!("bad.csv: line 4: \"kaputt\"")),
         "{stderr}"
     );
     let Output { code, stdout, .. } = gridseal(&["import", "--dry-run", "--json", "--skip-bad", &bad]);
@@ -72,14 +75,14 @@ fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
     let many = file("many.csv", &format!("{DAY}{}", row.repeat(6)));
     let Output { code, stderr, .. } = gridseal(&["import", "--dry-run", &many]);
     assert!(
-        code == 2 && stderr.contains("5 more") && !stderr.contains("--skip-bad"),
+        code == 2 && stderr.says(phrase!("5 more")) && !stderr.contains("--skip-bad"),
         "{stderr}"
     );
 }
 
 #[test]
 fn an_import_and_its_dry_run_total_overlapping_files_once() {
-    const TOTAL: &str = "In total, 9 kWh were drawn and 0.75 kWh fed in.";
+    let total = phrase!("In total, 9 kWh were drawn and 0.75 kWh fed in.");
     let headings = "Bezug (kWh);Einspeisung (kWh)";
     let first = without_zone(&table(headings, &["3,0;0,5", "1,0;0,0"]));
     let corrected = without_zone(&table(headings, &["3,0;0,5", "2,0;0,0", "4,0;0,25"]));
@@ -101,21 +104,18 @@ fn an_import_and_its_dry_run_total_overlapping_files_once() {
             gridseal(&[&["import", "--dry-run"], &options[..], files].concat());
         assert_eq!((code, stdout.as_str()), (0, ""), "{stderr}");
         // The series' total, and its mean power in the first hours of the local day.
-        assert!(
-            stderr.contains(TOTAL) && stderr.contains("9.000  12.00"),
-            "{stderr}"
-        );
+        assert!(stderr.says(total) && stderr.contains("9.000  12.00"), "{stderr}");
     }
 
     let node = Node::start();
     let notes = node.import(&options, &[&first, &corrected]).notes;
-    assert!(notes.contains(TOTAL), "{notes}");
+    assert!(notes.says(total), "{notes}");
 
     let out = node
         .command("import --clear mill --from 2025-03-04T00:00 --to 2025-03-04T01:00 --zone UTC-6")
         .stdout;
     assert_eq!(node.metered("mill", 7 * 4), Metered::only_drawn(0));
-    assert!(out.starts_with("Cleared"), "{out}");
+    assert!(out.says_first(phrase!("Cleared")), "{out}");
 }
 
 #[test]
@@ -130,7 +130,7 @@ fn a_dry_run_shortens_its_table_but_not_its_total() {
     let notes = gridseal(&["import", "--dry-run", &write(folder.path(), "a.csv", &text)]).stderr;
     assert_eq!(notes.matches("flat").count(), 20, "{notes}");
     assert!(
-        notes.contains("the first 20 series") && notes.contains("0.465 kWh were drawn"),
+        notes.says(phrase!("the first 20 series")) && notes.says(phrase!("0.465 kWh were drawn")),
         "{notes}"
     );
 }
@@ -158,11 +158,13 @@ fn what_is_missing_or_too_much_is_named() {
     };
     let said = import(&[]);
     for line in [
-        "9902: 3 quarter-hours missing, 1 June 00:15–01:00\n",
-        "9903: 3 quarter-hours missing, 1 June 00:30–01:15\n",
-        "9902: 8 350 000 Wh at 1 June 2026 01:00 is more than a fuse of 63 A lets through in a quarter-hour (10 867 Wh)\n",
+        phrase!("9902: 3 quarter-hours missing, 1 June 00:15–01:00\n"),
+        phrase!("9903: 3 quarter-hours missing, 1 June 00:30–01:15\n"),
+        phrase!(
+            "9902: 8 350 000 Wh at 1 June 2026 01:00 is more than a fuse of 63 A lets through in a quarter-hour (10 867 Wh)\n"
+        ),
     ] {
-        assert!(said.contains(line), "{line}: {said}");
+        assert!(said.says(line), "{line}: {said}");
     }
     assert!(!import(&["--fuse", "50000"]).contains("fuse"));
 }
@@ -189,10 +191,10 @@ fn the_summary_names_both_years_and_what_was_skipped() {
     let Output { code, stderr, .. } =
         gridseal(&["import", "--dry-run", &write(folder.path(), "a.csv", text)]);
     assert!(
-        code == 0 && stderr.contains("30 Mar 2023 to 30 Mar 2025"),
+        code == 0 && stderr.says(phrase!("30 Mar 2023 to 30 Mar 2025")),
         "{stderr}"
     );
-    assert!(stderr.contains("not taken: Blindarbeit"), "{stderr}");
+    assert!(stderr.says(phrase!("not taken: Blindarbeit")), "{stderr}");
 }
 
 #[test]
@@ -203,7 +205,7 @@ fn a_saved_layout_serves_strict_imports_and_studies() {
     let run = |arguments: &[&str], expected, words: &str| {
         let Output { code, stdout, stderr } = gridseal(arguments);
         assert!(
-            code == expected && format!("{stdout}{stderr}").contains(words),
+            code == expected && format!("{stdout}{stderr}").says(words),
             "{arguments:?}: {stdout}{stderr}"
         );
     };
@@ -216,12 +218,12 @@ fn a_saved_layout_serves_strict_imports_and_studies() {
     run(
         &["import", "--save-layout", &community, &day],
         2,
-        "was not changed",
+        phrase!("was not changed"),
     );
     // The total in kWh, and the mean power of the first hours.
     run(&["import", "--save-layout", &layout, &day], 0, "0.350  0.70");
     let strict = ["import", "--dry-run", "--strict", "--layout", &layout, &day];
-    run(&strict, 0, "2 values");
+    run(&strict, 0, phrase!("2 values"));
     std::fs::write(
         &community,
         terms.replace(".csv'", ".csv', layout = 'layout.toml'"),
@@ -229,8 +231,8 @@ fn a_saved_layout_serves_strict_imports_and_studies() {
     .expect("written");
     run(&["study", "--strict", &community], 0, "0.35");
     std::fs::write(&day, DAY.replace("kWh", "kW")).expect("written");
-    run(&strict, 2, "changed shape");
-    run(&["study", &community], 2, "changed shape");
+    run(&strict, 2, phrase!("changed shape"));
+    run(&["study", &community], 2, phrase!("changed shape"));
 }
 
 #[test]
@@ -243,22 +245,22 @@ fn a_saved_layout_leaves_its_guesses_open() {
     let run = |options: &[&str], expected, words: &str| {
         let Output { code, stdout, stderr } = gridseal(&[&["import", &day], options].concat());
         assert!(
-            code == expected && format!("{stdout}{stderr}").contains(words),
+            code == expected && format!("{stdout}{stderr}").says(words),
             "{options:?}: {stdout}{stderr}"
         );
     };
-    run(&["--dry-run"], 2, "0.350 kWh at stake: use --time-zone");
+    run(&["--dry-run"], 2, phrase!("0.350 kWh at stake: use --time-zone"));
     run(
         &["--dry-run"],
         2,
-        "if the guesses below are right: quarter-hours of Europe/Vienna",
+        phrase!("if the guesses below are right: quarter-hours of Europe/Vienna"),
     );
     assert_eq!(gridseal(&["import", "--dry-run", "--json", &day]).stdout, "");
-    run(&["--save-layout", &layout], 0, "open points (1)");
+    run(&["--save-layout", &layout], 0, phrase!("open points (1)"));
     run(
         &["--dry-run", "--layout", &layout],
         2,
-        "\"time_zone\" is still \"?\"",
+        phrase!("\"time_zone\" is still \"?\""),
     );
     let saved = std::fs::read_to_string(&layout).expect("saved");
     write(
@@ -269,7 +271,7 @@ fn a_saved_layout_leaves_its_guesses_open() {
     run(
         &["--dry-run", "--layout", &layout],
         0,
-        "quarter-hours of Europe/Lisbon",
+        phrase!("quarter-hours of Europe/Lisbon"),
     );
 }
 

@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::ops::{Range, RangeInclusive};
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::quantities::Metered;
@@ -50,7 +51,7 @@ impl Node {
     fn refuses(&self, options: &[&str], file: &str, reason: &str) {
         let before = self.drawn::<6>();
         let Output { code, stderr, .. } = self.run(options, &[file]);
-        assert!(code == 2 && stderr.contains(reason), "{code}: {stderr}");
+        assert!(code == 2 && stderr.says(reason), "{code}: {stderr}");
         assert_eq!(self.drawn(), before);
     }
 
@@ -116,8 +117,8 @@ fn a_spread_reading_is_an_estimate_until_the_whole_gap_is_imported() {
     let rows = ["0,400", "0,100", "0,100", "0,000", "0,000", "0,000"];
     let [part, whole] = [&rows[..2], &rows].map(|rows| table("Verbrauch (kWh)", rows));
     for (options, file, expected) in [
-        (&REPLACE[..2], &whole, "register readings"),
-        (&REPLACE[..], &part, "300 Wh would be billed twice"),
+        (&REPLACE[..2], &whole, phrase!("register readings")),
+        (&REPLACE[..], &part, phrase!("300 Wh would be billed twice")),
     ] {
         node.refuses(options, file, expected);
         assert_eq!(node.drawn(), [100; 6]);
@@ -187,8 +188,16 @@ fn a_forwarded_gap_keeps_its_sum_under_any_label() {
     for label in ["Verbrauch", "drawn"] {
         let node = Node::start();
         assert_eq!(node.forward(label, &[(0, 1_000), (6, 1_600)]), Some(0));
-        node.refuses(&REPLACE_DRAWN, &logged(0..2), "200 Wh would be billed twice");
-        node.refuses(&REPLACE_DRAWN, &logged(2..6), "200 Wh would not be billed");
+        node.refuses(
+            &REPLACE_DRAWN,
+            &logged(0..2),
+            phrase!("200 Wh would be billed twice"),
+        );
+        node.refuses(
+            &REPLACE_DRAWN,
+            &logged(2..6),
+            phrase!("200 Wh would not be billed"),
+        );
         node.import(&REPLACE_DRAWN, &[&logged(0..6)]);
         assert_eq!(node.drawn(), LOGGED);
     }
@@ -203,7 +212,7 @@ fn a_forwarder_books_only_what_an_import_has_left_of_a_gap() {
         assert_eq!(node.forward(label, &[(0, 1_000), (6, 1_600)]), Some(code));
         assert_eq!(node.drawn(), [130, 130, 30, 50, 130, 130]);
         assert_eq!(node.billed_estimates(), [0..=1, 4..=5]);
-        node.refuses(options, &logged(0..2), "140 Wh would be billed twice");
+        node.refuses(options, &logged(0..2), phrase!("140 Wh would be billed twice"));
         node.import(options, &[&logged(0..6)]);
         assert_eq!(node.forward(label, &[]), Some(code));
         assert_eq!(node.drawn(), LOGGED);
@@ -246,7 +255,7 @@ fn a_short_gap_with_unequal_parts_keeps_its_sum_unless_the_readings_are_overridd
     node.read(3, 430);
     node.read(6, 600);
     assert_eq!(node.drawn(), [160, 160, 110, 56, 57, 57]);
-    node.refuses(&REPLACE, &logged(0..2), "80 Wh would be billed twice");
+    node.refuses(&REPLACE, &logged(0..2), phrase!("80 Wh would be billed twice"));
     node.import(
         &[&REPLACE[..], &["--override-readings"]].concat(),
         &[&logged(0..2)],

@@ -1,5 +1,6 @@
 //! What `seal` and `import --seal` leave alone or warn of.
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::{FIRST, Node, table};
@@ -27,13 +28,13 @@ fn before_rules_6_a_capped_pool_is_resealed_only_in_epochs_that_have_changed() {
             .stdout
     };
     let delivered = || node.0.ok(1, "contract.get", &json!({"contractId": "open"}))["balanced"].clone();
-    assert!(seal().starts_with("4 of 4"));
-    assert!(seal().starts_with("0 of 4"));
+    assert!(seal().says_first(phrase!("4 of 4")));
+    assert!(seal().says_first(phrase!("0 of 4")));
     node.import(&["--meter", "barn", "--seal"], &[&barn]);
     assert_eq!(delivered(), 15_000);
 
     node.set("barn", "Verbrauch", 0);
-    assert!(seal().starts_with("1 of 4"));
+    assert!(seal().says_first(phrase!("1 of 4")));
     assert_eq!(delivered(), 10_000);
     node.command(&format!(
         "call contract.cancel contractId=open valid_from={FIRST}"
@@ -49,7 +50,7 @@ fn sealing_warns_of_years_that_are_read_as_empty_epochs() {
         assert!(
             node.command("seal --from 2026 --to 2027")
                 .stderr
-                .contains("begins at 1970-01-22")
+                .says(phrase!("begins at 1970-01-22"))
         );
     }
     assert!(

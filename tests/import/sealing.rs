@@ -1,5 +1,6 @@
 //! `import --seal`.
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::quantities::{Metered, SealCounts};
@@ -140,7 +141,7 @@ fn gate_a_meter_that_is_new_to_over_a_week_of_sealed_epochs_gets_advice() {
         let notes = node.import(&["--seal", "--meter", meter], &[&file]).notes;
         notes
             .lines()
-            .find(|line| line.contains("seal once"))
+            .find(|line| line.says(phrase!("seal once")))
             .map(str::to_owned)
     };
 
@@ -150,7 +151,7 @@ fn gate_a_meter_that_is_new_to_over_a_week_of_sealed_epochs_gets_advice() {
 
     let given = advice("cat", WEEK + 2, "0.1").expect("advice");
     assert!(
-        given.contains("673 quarter-hours had been sealed without cat,"),
+        given.says(phrase!("673 quarter-hours had been sealed without cat,")),
         "{given}"
     );
 }
@@ -170,8 +171,8 @@ fn an_import_that_stopped_at_a_held_epoch_can_be_repeated() {
     set_rule(1);
     let file = two_meters("0.100");
     let Output { code, stderr, .. } = node.run(&["--seal"], &[&file]);
-    let held = "the epoch at 2025-03-04T16:30Z could not be sealed completely";
-    assert!(code == 1 && stderr.contains(held), "{stderr}");
+    let held = phrase!("the epoch at 2025-03-04T16:30Z could not be sealed completely");
+    assert!(code == 1 && stderr.says(held), "{stderr}");
     set_rule(0);
     let repeated = node.seal(&file);
     assert_eq!(repeated.changed, 0);

@@ -7,6 +7,7 @@ use std::net::TcpListener;
 use ledger::crypto::jws::base64url_decode;
 use ledger::state::archive::EvictionPolicy;
 use ledger::{Action, Body, Entry, Genesis, Wh};
+use phrases::{Says as _, phrase};
 use raft::Payload;
 use serde_json::{Value, json};
 use server::audit::record::{self, Record};
@@ -113,23 +114,28 @@ fn a_changed_log_fails_the_audit() {
         log
     };
     for (changed, expected) in [
-        (with(Payload::App(altered.encode().into())), "a quorum, signed"),
-        (with(Payload::Blank), "a quorum, signed"),
+        (
+            with(Payload::App(altered.encode().into())),
+            phrase!("a quorum, signed"),
+        ),
+        (with(Payload::Blank), phrase!("a quorum, signed")),
         (
             with(Payload::Membership(vec![[1].into()])),
-            "no admin action allows",
+            phrase!("no admin action allows"),
         ),
-        (log[..place].to_vec(), "is missing"),
-        ([&log[..], &log[place..]].concat(), "out of order"),
+        (log[..place].to_vec(), phrase!("is missing")),
+        ([&log[..], &log[place..]].concat(), phrase!("out of order")),
     ] {
         let error = audit(&genesis, changed, newest).expect_err(expected).to_string();
-        assert!(error.contains(expected), "{error}");
+        assert!(error.says(expected), "{error}");
     }
     let foreign = Genesis {
         epoch_ms: 1,
         ..genesis
     };
-    assert!(audit(&foreign, log, newest).is_err_and(|error| error.to_string().contains("another cluster")));
+    assert!(
+        audit(&foreign, log, newest).is_err_and(|error| error.to_string().says(phrase!("another cluster")))
+    );
 }
 
 /// The address of a mock node that answers every request with `body`.
@@ -175,7 +181,7 @@ fn a_log_that_one_node_cuts_short_fails_the_audit() {
         chunk["withheld_from"] = withheld_from;
         let Output { code, stdout, stderr } = audit(&chunk);
         assert!(
-            code == 1 && stderr.contains("but one is certified"),
+            code == 1 && stderr.says(phrase!("but one is certified")),
             "{stdout}{stderr}"
         );
     }
@@ -193,7 +199,7 @@ fn a_log_that_one_node_cuts_short_fails_the_audit() {
     let next = records.last().expect("a record").0 + 1;
     let Output { stdout, stderr, .. } = audit(&chunk);
     assert!(
-        stdout.contains(&format!("Not audited: the entries from {next} on")),
+        stdout.says(phrase!("Not audited: the entries from {next} on", next)),
         "{stdout}{stderr}"
     );
 }

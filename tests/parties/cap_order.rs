@@ -3,6 +3,7 @@
 use ed25519_dalek::SigningKey;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::{Action, Epoch, GramsCo2, MicroCurrency, Role, Settlement, Wh};
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use crate::common::parties::{Parties, Party};
@@ -156,7 +157,9 @@ fn its_two_parties_learn_the_order_of_a_cap_and_a_rival_only_whom_to_ask() {
     assert!(diagnosis(&all, "grid/barn").contains("cap_out_of_order"));
     let found = diagnosis(&neighbour, "grid/barn");
     assert!(
-        found.contains("cap_out_of_order") && found.contains("another PPA") && !found.contains("factory/"),
+        found.contains("cap_out_of_order")
+            && found.says(phrase!("another PPA"))
+            && !found.contains("factory/"),
         "{found}"
     );
 }

@@ -1,5 +1,6 @@
 //! The commands with which the parties sign, each in its own directory.
 
+use phrases::{Only, Says as _, phrase};
 use serde_json::Value;
 
 use crate::common::Output;
@@ -33,25 +34,25 @@ fn admins_grant_a_meter_imports_and_a_buyer_confirms() {
         let grant = format!("call access.grant {key} role={role} scope={scope} --key data/admin.key");
         let Output { code, stderr, .. } = coop.run(&grant.split(' ').collect::<Vec<_>>());
         assert!(
-            code == 0 && stderr.contains("not in effect: it waits for 1 more admin"),
+            code == 0 && stderr.says(phrase!("not in effect: it waits for 1 more admin")),
             "{stderr}"
         );
         let approved = follow(factory, "data/admin.key", "approve");
         assert!(
-            approved.contains(&format!("Grant the role `{role}` on `{scope}`")),
+            approved.says(phrase!("Grant the role `{role}` on `{scope}`", role, scope)),
             "{approved}"
         );
-        assert!(approved.contains("Signed, and in effect"), "{approved}");
+        assert!(approved.says(phrase!("Signed, and in effect")), "{approved}");
     }
     ok(factory, "call asset.upsert assetId=factory --key own.key");
     ok(
         coop,
         "call contract.propose assetId=coop/roof partnerId=factory direction=to energy=9Wh price=0 --key own.key",
     );
-    assert!(follow(factory, "own.key", "confirm").contains("Signed, and in effect from epoch"));
+    assert!(follow(factory, "own.key", "confirm").says(phrase!("Signed, and in effect from epoch")));
     assert_eq!(
         ok(factory, "pending --key own.key"),
-        "Nothing waits for this key.\n"
+        Only(phrase!("Nothing waits for this key.\n"))
     );
 
     let epoch = grid.now().get() / 900_000 - 2;
@@ -74,12 +75,12 @@ fn admins_grant_a_meter_imports_and_a_buyer_confirms() {
     ];
     let Output { code, stdout, stderr } = grid.run(&import);
     assert!(
-        code == 0 && stdout.contains("2 values are new") && stderr.contains("the nodes seal"),
+        code == 0 && stdout.says(phrase!("2 values are new")) && stderr.says(phrase!("the nodes seal")),
         "{stdout}{stderr}"
     );
     assert!(
         grid.ok(&import)
-            .contains("0 values are new, 0 changed, 2 were known")
+            .says(phrase!("0 values are new, 0 changed, 2 were known"))
     );
 
     let token = ok(coop, "token --key own.key --minutes 1440");

@@ -9,6 +9,8 @@ use server::keys::identity;
 use crate::common::Output;
 use crate::common::parties::{Parties, Party};
 
+use phrases::{Says as _, phrase};
+
 /// Runs a command that is signed with the party's key.
 fn run(party: &Party, command: &str) -> Output {
     party.run(&Vec::from_iter(command.split(' ').chain(["--key", "own.key"])))
@@ -19,7 +21,7 @@ fn says(party: &Party, command: &str, code: i32, expected: &str) -> String {
     let output = run(party, command);
     let text = output.text();
     assert!(
-        output.code == code && text.contains(expected),
+        output.code == code && text.says(expected),
         "{command}: {}: {text}",
         output.code
     );
@@ -49,7 +51,12 @@ fn trading() -> Parties {
         0,
         "proposed",
     );
-    says(factory, "approve sun", 0, "begins at 2020-01-01 00:00 UTC");
+    says(
+        factory,
+        "approve sun",
+        0,
+        phrase!("begins at 2020-01-01 00:00 UTC"),
+    );
     parties
 }
 
@@ -62,8 +69,13 @@ fn gate_an_old_import_takes_one_round_and_shows_each_approver_only_its_own_sums(
     let [coop, factory, grid] = &parties.all;
     // The first file takes two requests, and the second corrects it in one.
     for (homes, drawn, sums, booked) in [
-        (200, 100, "old 0 Wh, new 2", "4 020 values are new"),
-        (1, 30, "new 600 Wh", "40 changed"),
+        (
+            200,
+            100,
+            phrase!("old 0 Wh, new 2"),
+            phrase!("4 020 values are new"),
+        ),
+        (1, 30, phrase!("new 600 Wh"), phrase!("40 changed")),
     ] {
         let mut file = "meter,start,Consumption (Wh)\n".to_owned();
         for time in (0..20).map(|quarter| 1_609_459_200 + quarter * 900) {
@@ -72,9 +84,11 @@ fn gate_an_old_import_takes_one_round_and_shows_each_approver_only_its_own_sums(
         }
         std::fs::write(grid.dir.join("old.csv"), file).expect("written");
         let import = "import old.csv --time-zone UTC";
-        let asked = says(grid, import, 1, "older than the correction window");
+        let asked = says(grid, import, 1, phrase!("older than the correction window"));
         assert_eq!(
-            asked.contains("new to the ledger, and so without a group or a contract: home/0"),
+            asked.says(phrase!(
+                "new to the ledger, and so without a group or a contract: home/0"
+            )),
             homes > 1,
             "{asked}"
         );
@@ -87,21 +101,21 @@ fn gate_an_old_import_takes_one_round_and_shows_each_approver_only_its_own_sums(
             factory,
             &approval(&asked),
             0,
-            "`factory/plant`, 20 values from 2021-01-01 00:00 UTC to 2021-01-01 05:00 UTC",
+            phrase!("`factory/plant`, 20 values from 2021-01-01 00:00 UTC to 2021-01-01 05:00 UTC"),
         );
         assert!(
-            shown.contains(sums) && shown.contains("old 2") == (homes == 1) && !shown.contains("home/"),
+            shown.says(sums) && shown.says(phrase!("old 2")) == (homes == 1) && !shown.contains("home/"),
             "{shown}"
         );
-        assert!(!says(coop, &approval(&asked), 0, "Signed").contains("Wh"));
+        assert!(!says(coop, &approval(&asked), 0, phrase!("Signed")).contains("Wh"));
         says(grid, import, 0, booked);
     }
 
     let clear = "import --clear factory/plant --month 2021-01";
-    let asked = says(grid, clear, 1, "older than the correction window");
-    says(factory, &approval(&asked), 0, "old 600 Wh, new 0 Wh");
-    says(coop, &approval(&asked), 0, "Signed");
-    says(grid, clear, 0, "Cleared 20 values");
+    let asked = says(grid, clear, 1, phrase!("older than the correction window"));
+    says(factory, &approval(&asked), 0, phrase!("old 600 Wh, new 0 Wh"));
+    says(coop, &approval(&asked), 0, phrase!("Signed"));
+    says(grid, clear, 0, phrase!("Cleared 20 values"));
 }
 
 #[test]
@@ -121,19 +135,24 @@ fn responses_say_what_is_deferred_disclosed_lapsed_or_ignored() {
         r#""priority": 2"#,
     );
     assert!(
-        says(factory, "pending", 0, "Up to 2000 Wh per epoch")
+        says(factory, "pending", 0, phrase!("Up to 2000 Wh per epoch"))
             .starts_with(r"Contract `a\u0060:\u0060b`: `coop/roof` sells")
     );
     let deferred = says(
         coop,
         "call asset.upsert assetId=coop/roof balancerule.to=coop/group",
         0,
-        "Without them it applies from epoch",
+        phrase!("Without them it applies from epoch"),
     );
-    says(factory, "approve a`:`b", 1, "has lapsed");
+    says(factory, "approve a`:`b", 1, phrase!("has lapsed"));
     assert!(
-        says(factory, &approval(&deferred), 0, "drawing from `coop/group`")
-            .contains("Signed, and in effect from epoch")
+        says(
+            factory,
+            &approval(&deferred),
+            0,
+            phrase!("drawing from `coop/group`")
+        )
+        .says(phrase!("Signed, and in effect from epoch"))
     );
 
     let meter = |action: &str, hour: u32, reading: u32, expected| {
@@ -145,7 +164,12 @@ fn responses_say_what_is_deferred_disclosed_lapsed_or_ignored() {
         )
     };
     meter("updateReading", 10, 8_000_000, r#""processed": true"#);
-    meter("updateReading", 11, 0, "warning: the reading was ignored");
+    meter(
+        "updateReading",
+        11,
+        0,
+        phrase!("warning: the reading was ignored"),
+    );
     meter("exchange", 11, 0, r#""processed": true"#);
     meter("updateReading", 12, 2000, r#""consumption": 2000"#);
 }
@@ -157,21 +181,21 @@ fn only_an_auditor_finds_who_signed_the_price(parties: &Parties) {
 
     parties.grant(&grid.key("own.key"), Role::Auditor, "*");
     let log = grid.ok(&["log", "--ppa", "coop/band", "--json", "--key", "own.key"]);
-    let changes = log.lines().filter(|line| line.contains("to 1 kWh at 30 ct"));
+    let changes = log.lines().filter(|line| line.says(phrase!("to 1 kWh at 30 ct")));
     let changes = changes.map(|line| line.parse::<Value>().expect("JSON"));
     let [offer, approval] = &Vec::from_iter(changes.filter(|line| line["status"] != "repeated"))[..] else {
         panic!("{log}");
     };
     for (line, party, status, role) in [
-        (offer, coop, "pending", "operator coop/"),
-        (approval, factory, "done", "operator factory/"),
+        (offer, coop, "pending", phrase!("operator coop/")),
+        (approval, factory, "done", phrase!("operator factory/")),
     ] {
         assert_eq!(
             line["key"],
             identity::key_x(&identity::public(&party.key("own.key")))
         );
         assert_eq!(line["status"], status);
-        assert!(line["signer"].to_string().contains(role), "{line}");
+        assert!(line["signer"].to_string().says(role), "{line}");
     }
     assert_eq!(approval["requested_in"], offer["index"]);
 }
@@ -189,41 +213,61 @@ fn two_parties_reprice_a_ppa_and_verify_the_bill() {
         coop,
         "ppa change coop/band --price 1ct --from start",
         1,
-        "only proposed",
+        phrase!("only proposed"),
     );
     let bill = format!("bill factory/plant {period} --accept missing-values");
-    says(factory, &bill, 0, "the offered PPA `coop/band` awaits approval");
-    says(coop, "ppa list", 0, "or for third parties");
+    says(
+        factory,
+        &bill,
+        0,
+        phrase!("the offered PPA `coop/band` awaits approval"),
+    );
+    says(coop, "ppa list", 0, phrase!("or for third parties"));
     let list = coop.ok(&["ppa", "list", "--key", "data/admin.key"]);
-    assert!(list.contains("may read no PPA"), "{list}");
+    assert!(list.says(phrase!("may read no PPA")), "{list}");
 
     // It is backdated, so the seller under `sun` must agree too.
-    let asked = says(factory, "approve coop/band", 0, "waits for");
+    let asked = says(factory, "approve coop/band", 0, phrase!("waits for"));
     says(factory, &bill, 1, "awaits-approval");
-    says(coop, &approval(&asked), 0, "in effect from");
+    says(coop, &approval(&asked), 0, phrase!("in effect from"));
     let change = "ppa change coop/band --price 30ct --from 2021-01-01T12:15";
-    let asked = says(coop, change, 0, "not in effect yet");
+    let asked = says(coop, change, 0, phrase!("not in effect yet"));
     for party in [coop, factory] {
         says(party, "ppa list", 0, &approval(&asked));
     }
-    says(factory, &approval(&asked), 0, "at 0.30 per kWh");
-    says(coop, change, 0, "Nothing was changed");
+    says(factory, &approval(&asked), 0, phrase!("at 0.30 per kWh"));
+    says(coop, change, 0, phrase!("Nothing was changed"));
     says(
         factory,
         &format!("{bill} --wait --out band"),
         0,
-        "Amount due: 0.50",
+        phrase!("Amount due: 0.50"),
     );
     let Output { code, stdout, stderr } =
         factory.run(&["verify", "band.proof.json", "--genesis", "data/genesis.json"]);
     assert!(code == 0 && stdout.contains("coop/band@2"), "{stdout}{stderr}");
     only_an_auditor_finds_who_signed_the_price(&parties);
 
-    says(coop, &format!("ppa add rest {sides}"), 0, "after its approval");
-    says(factory, "approve rest", 0, "in effect from");
-    let asked = says(coop, "ppa order coop/roof rest --force", 0, "after their notice");
+    says(
+        coop,
+        &format!("ppa add rest {sides}"),
+        0,
+        phrase!("after its approval"),
+    );
+    says(factory, "approve rest", 0, phrase!("in effect from"));
+    let asked = says(
+        coop,
+        "ppa order coop/roof rest --force",
+        0,
+        phrase!("after their notice"),
+    );
     assert_eq!(
-        approval(&says(coop, "ppa order coop/roof rest --force", 0, "waits for")),
+        approval(&says(
+            coop,
+            "ppa order coop/roof rest --force",
+            0,
+            phrase!("waits for")
+        )),
         approval(&asked)
     );
     assert_eq!(
@@ -233,13 +277,18 @@ fn two_parties_reprice_a_ppa_and_verify_the_bill() {
         1
     );
     let edited = r#"call meritorder.set assetId=coop/roof mol:=[{"contractId":"sun","price":5}]"#;
-    says(coop, edited, 0, "note: a merit order ignores `price`");
+    says(coop, edited, 0, phrase!("note: a merit order ignores `price`"));
     says(
         coop,
         &format!("{OFFER} valid_until=2100-01-01T15:00"),
         0,
-        "note: `valid_until` includes",
+        phrase!("note: `valid_until` includes"),
     );
-    says(factory, "ppa end sun", 0, "after its notice of 96 epochs");
-    says(factory, "ppa end sun", 0, "Nothing was changed");
+    says(
+        factory,
+        "ppa end sun",
+        0,
+        phrase!("after its notice of 96 epochs"),
+    );
+    says(factory, "ppa end sun", 0, phrase!("Nothing was changed"));
 }

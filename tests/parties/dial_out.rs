@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use local_cluster::free_address;
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::hosts::{Running, refused};
@@ -58,7 +59,7 @@ fn found(dir: &Path, coop: &[&str], warning: &str) -> [Party; 3] {
     ];
     for party in &parties {
         let Output { code, stderr, .. } = party.run(&[&["keys", "genesis"], &CARDS[..]].concat());
-        assert!(code == 0 && stderr.contains(warning), "{stderr}");
+        assert!(code == 0 && stderr.says(warning), "{stderr}");
         let hosts_line = format!("127.0.0.1 {}.dial-out.localhost", name_of(party));
         assert_eq!(
             stderr.contains(&hosts_line),
@@ -74,7 +75,7 @@ fn found(dir: &Path, coop: &[&str], warning: &str) -> [Party; 3] {
 fn healthy(party: &Party, expected: &str) -> String {
     eventually(&format!("{} sees {expected:?}", name_of(party)), SOON, || {
         let Output { code, stdout, .. } = party.run(&["status"]);
-        (code == 0 && stdout.contains(expected)).then_some(stdout)
+        (code == 0 && stdout.says(expected)).then_some(stdout)
     })
 }
 
@@ -92,9 +93,9 @@ fn a_card_has_one_kind_of_address_and_founding_warns_if_no_node_is_reachable() {
     }
     assert!(!shop.dir.join("data").exists());
 
-    found(dir.path(), HOME, "will never elect a leader");
+    found(dir.path(), HOME, phrase!("will never elect a leader"));
     shop.ok(&[&["keys", "genesis"], &CARDS[..]].concat());
-    refused(&shop, &["status"], 2, "every node only dials out");
+    refused(&shop, &["status"], 2, phrase!("every node only dials out"));
 }
 
 #[test]
@@ -104,15 +105,15 @@ fn gate_homes_are_shown_admit_a_third_and_keep_their_server() {
     let parties = found(
         dir.path(),
         SERVER,
-        "node 2 is the only one that accepts connections",
+        phrase!("node 2 is the only one that accepts connections"),
     );
     let _nodes = parties.each_ref().map(|party| Running::start(party, &[]));
     let [barn, coop, villa] = &parties;
 
     for party in &parties {
-        let out = healthy(party, "nodes 1 and 3 only dial out");
-        assert_eq!(out.matches(" follower ").count(), 2, "{out}");
-        assert!(!out.contains("down") && !out.contains("API failed"), "{out}");
+        let out = healthy(party, phrase!("nodes 1 and 3 only dial out"));
+        assert_eq!(out.times_said(phrase!(" follower ")), 2, "{out}");
+        assert!(!out.contains("down") && out.omits(phrase!("API failed")), "{out}");
     }
     eventually("a home's web page has all statuses", SOON, || {
         let survey = barn.ok(&["call", "cluster.nodes", "--key", "data/admin.key"]);
@@ -126,27 +127,32 @@ fn gate_homes_are_shown_admit_a_third_and_keep_their_server() {
     }
     barn.ok(&["member", "snapshot", "--id", "1"]);
     barn.ok(&["member", "endorse"]);
-    refused(coop, &["member", "endorse"], 3, "more than half of the 3 nodes");
+    refused(
+        coop,
+        &["member", "endorse"],
+        3,
+        phrase!("more than half of the 3 nodes"),
+    );
     refused(
         coop,
         &["member", "snapshot", "--id", "1"],
         2,
-        "run it on that node's host",
+        phrase!("run it on that node's host"),
     );
     refused(
         villa,
         &["member", "lead", "--id", "1"],
         1,
-        "no link with each other",
+        phrase!("no link with each other"),
     );
     refused(
         barn,
         &["member", "remove", "--id", "2"],
         1,
-        "the cluster would stop",
+        phrase!("the cluster would stop"),
     );
     let renew = ["keys", "card", "--name", "coop", "--dial-out", "--renew"];
-    refused(coop, &renew, 1, "the cluster would stop");
+    refused(coop, &renew, 1, phrase!("the cluster would stop"));
 
     let mill = with_card(dir.path(), "mill", 4, HOME);
     for party in &parties {
@@ -154,13 +160,18 @@ fn gate_homes_are_shown_admit_a_third_and_keep_their_server() {
     }
     let fingerprint = coop.genesis().cluster().to_string();
     let join = ["node", "--fingerprint", &fingerprint, "--join"];
-    refused(&mill, &[&join[..], &CARDS[..1]].concat(), 2, "only dial out");
+    refused(
+        &mill,
+        &[&join[..], &CARDS[..1]].concat(),
+        2,
+        phrase!("only dial out"),
+    );
     let _joined = Running::start(&mill, &[&join[1..], &CARDS[..]].concat());
     eventually("node 4 votes", SOON, || {
         coop.ok(&["member", "list"]).contains("4  voter").then_some(())
     });
     for party in [barn, coop, &mill] {
-        healthy(party, "nodes 1, 3 and 4 only dial out");
+        healthy(party, phrase!("nodes 1, 3 and 4 only dial out"));
     }
 }
 
@@ -168,11 +179,11 @@ fn gate_homes_are_shown_admit_a_third_and_keep_their_server() {
 #[ignore = "long: run by `.ci/run`"]
 fn gate_a_home_that_opens_its_ports_takes_over_from_a_lost_server() {
     let dir = tempfile::tempdir().expect("a directory");
-    let parties = found(dir.path(), SERVER, "node 2 is the only one");
+    let parties = found(dir.path(), SERVER, phrase!("node 2 is the only one"));
     let [barn, coop, villa] = &parties;
     let nodes = [barn, coop].map(|party| Running::start(party, &[]));
     let _villa = Running::start(villa, &[]);
-    healthy(coop, "nodes 1 and 3 only dial out");
+    healthy(coop, phrase!("nodes 1 and 3 only dial out"));
 
     // The other home's node keeps running, and finds the new address in its cluster file.
     drop(nodes);
@@ -192,7 +203,7 @@ fn gate_a_home_that_opens_its_ports_takes_over_from_a_lost_server() {
         barn.ok(arguments);
         villa.ok(arguments);
     }
-    healthy(barn, "node 3 only dials out");
+    healthy(barn, phrase!("node 3 only dials out"));
 }
 
 #[test]
@@ -213,9 +224,9 @@ fn gate_a_node_with_an_ordinary_card_that_nobody_can_dial_is_shown_as_healthy() 
     fs::write(&file, text.replace("id = 3\n", &moved)).expect("written");
     let _nodes = parties.each_ref().map(|party| Running::start(party, &[]));
 
-    let out = healthy(&parties[0], "node 3 only dials out");
+    let out = healthy(&parties[0], phrase!("node 3 only dials out"));
     assert!(
-        out.contains("the status of node 3 came through another node"),
+        out.says(phrase!("the status of node 3 came through another node")),
         "{out}"
     );
 }
@@ -224,11 +235,11 @@ fn gate_a_node_with_an_ordinary_card_that_nobody_can_dial_is_shown_as_healthy() 
 #[ignore = "long: run by `.ci/run`"]
 fn gate_a_copied_server_is_the_problem_that_status_reports() {
     let dir = tempfile::tempdir().expect("a directory");
-    let parties = found(dir.path(), SERVER, "node 2 is the only one");
+    let parties = found(dir.path(), SERVER, phrase!("node 2 is the only one"));
     let [barn, coop, villa] = &parties;
     let _homes = [barn, villa].map(|party| Running::start(party, &[]));
     let server = Running::start(coop, &[]);
-    healthy(barn, "nodes 1 and 3 only dial out");
+    healthy(barn, phrase!("nodes 1 and 3 only dial out"));
 
     drop(server);
     let old = dir.path().join("old");
@@ -238,13 +249,13 @@ fn gate_a_copied_server_is_the_problem_that_status_reports() {
     for party in &parties {
         eventually("the wait is the reported problem", SOON, || {
             let Output { code, stdout, stderr } = party.run(&["status"]);
-            let is_named = code == 3 && stderr.contains("node 2 was started from a copy");
-            (is_named && !stdout.contains("nodes that are down")).then_some(())
+            let is_named = code == 3 && stderr.says(phrase!("node 2 was started from a copy"));
+            (is_named && stdout.omits(phrase!("nodes that are down"))).then_some(())
         });
     }
 
     fs::remove_dir_all(coop.dir.join("data/node-2/disk/copy")).expect("the mark");
-    healthy(villa, "nodes 1 and 3 only dial out");
+    healthy(villa, phrase!("nodes 1 and 3 only dial out"));
 }
 
 /// Founds a cluster of the server `coop`, the homes `barn` and `villa`, and `mill`.
@@ -268,7 +279,7 @@ fn gate_status_asks_for_the_missing_server_while_the_other_one_lags_behind_the_h
     let [barn, coop, mill, villa] = &found_with_mill(dir.path(), SERVER);
     let _homes = [barn, villa].map(|party| Running::start(party, &[]));
     let [leading, lagging] = [coop, mill].map(|party| Running::start(party, &[]));
-    healthy(coop, "nodes 1 and 4 only dial out");
+    healthy(coop, phrase!("nodes 1 and 4 only dial out"));
     coop.ok(&["member", "lead", "--id", "2"]);
 
     // This vote for a grant is an entry that node 3 misses, and it needs both homes to be committed.
@@ -281,16 +292,16 @@ fn gate_status_asks_for_the_missing_server_while_the_other_one_lags_behind_the_h
     let _lagging = Running::start(mill, &[]);
     let out = eventually("the lagging server is the reported problem", SOON, || {
         let Output { code, stdout, stderr } = barn.run(&["status"]);
-        (code == 3 && stderr.contains("node 3 can't be elected")).then_some(stdout)
+        (code == 3 && stderr.says(phrase!("node 3 can't be elected"))).then_some(stdout)
     });
     let words = Vec::from_iter(out.split_whitespace()).join(" ");
     assert!(
-        words.contains("start node 2. Only if that is impossible"),
+        words.says(phrase!("start node 2. Only if that is impossible")),
         "{out}"
     );
 
     let _leading = Running::start(coop, &[]);
-    healthy(barn, "nodes 1 and 4 only dial out");
+    healthy(barn, phrase!("nodes 1 and 4 only dial out"));
 }
 
 #[test]
@@ -302,7 +313,7 @@ fn gate_one_of_three_homes_is_recovered_on_the_server_and_not_at_home() {
     let start = || parties.each_ref().map(|party| Running::start(party, &[]));
 
     let nodes = start();
-    healthy(barn, "last entry");
+    healthy(barn, phrase!("last entry"));
     let status: Value = serde_json::from_str(&barn.ok(&["status", "--json"])).expect("JSON");
     let own = &status[0]["status"];
     assert!(
@@ -313,7 +324,7 @@ fn gate_one_of_three_homes_is_recovered_on_the_server_and_not_at_home() {
 
     // This waits until the home has stored what is committed.
     let advice = barn.ok(&["backup", "../copy"]);
-    assert!(advice.contains("Copy it to the host of node 2"), "{advice}");
+    assert!(advice.says(phrase!("Copy it to the host of node 2")), "{advice}");
     drop(nodes);
 
     fs::remove_dir_all(coop.dir.join("data/node-2/disk")).expect("the disk");
@@ -324,7 +335,7 @@ fn gate_one_of_three_homes_is_recovered_on_the_server_and_not_at_home() {
         "gridseal backup DIR --allow-stale",
     );
     let recover = ["recover", "--from", "../copy", "--yes"];
-    refused(barn, &recover, 1, "to the host of node 2");
+    refused(barn, &recover, 1, phrase!("to the host of node 2"));
     assert!(!barn.dir.join("data/recovery.json").exists());
 
     coop.ok(&recover);
@@ -339,7 +350,7 @@ fn gate_one_of_three_homes_is_recovered_on_the_server_and_not_at_home() {
     }
 
     let _nodes = start();
-    healthy(villa, "nodes 1, 3 and 4 only dial out");
+    healthy(villa, phrase!("nodes 1, 3 and 4 only dial out"));
 }
 
 #[test]
@@ -350,7 +361,7 @@ fn gate_a_home_recovers_for_a_server_without_an_admins_key() {
     let [barn, coop, mill, villa] = &parties;
     let start = || parties.each_ref().map(|party| Running::start(party, &[]));
     let nodes = start();
-    healthy(barn, "nodes 1, 3 and 4 only dial out");
+    healthy(barn, phrase!("nodes 1, 3 and 4 only dial out"));
     coop.ok(&["backup", "backup"]);
     drop(nodes);
 
@@ -361,16 +372,16 @@ fn gate_a_home_recovers_for_a_server_without_an_admins_key() {
     refused(coop, &on_server, 2, "`gridseal recover --id 2`");
     coop.admin();
     refused(coop, &on_server, 2, "`gridseal recover --id 2`");
-    refused(barn, &["recover", "--yes"], 1, "with --id 2");
+    refused(barn, &["recover", "--yes"], 1, phrase!("with --id 2"));
 
     let recover = ["recover", "--id", "2", "--yes"];
-    assert!(!barn.ok(&recover).contains("a new key"));
+    assert!(barn.ok(&recover).omits(phrase!("a new key")));
     for signer in [mill, villa] {
         signer.ok(&["recover", "--sign", "../barn/data/recovery.json", "--yes"]);
     }
     let report = barn.ok(&[&recover[..], &["--signed", "data/recovery.json"]].concat());
     assert!(
-        report.contains("copy data/node-2/disk to node-2/disk"),
+        report.says(phrase!("copy data/node-2/disk to node-2/disk")),
         "{report}"
     );
 
@@ -386,5 +397,5 @@ fn gate_a_home_recovers_for_a_server_without_an_admins_key() {
     );
     fs::remove_dir_all(barn.dir.join("data/node-2")).expect("the server's ledger");
     let _nodes = start();
-    healthy(villa, "nodes 1, 3 and 4 only dial out");
+    healthy(villa, phrase!("nodes 1, 3 and 4 only dial out"));
 }

@@ -3,6 +3,7 @@
 use std::fs;
 
 use ledger::Action;
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 use server::keys::identity;
 
@@ -48,14 +49,22 @@ fn every_party_gets_the_same_files_and_holds_only_its_own_secrets() {
         (
             &customer,
             &["../coop.card", "../changed.card"][..],
-            "changed after it was signed",
+            phrase!("changed after it was signed"),
         ),
-        (&customer, &["../coop.card", "../coop.card"], "the same name"),
-        (&customer, &["../coop/data/admin.key"], "a secret key, not a card"),
-        (coop, &cards[..2], "another fingerprint"),
+        (
+            &customer,
+            &["../coop.card", "../coop.card"],
+            phrase!("the same name"),
+        ),
+        (
+            &customer,
+            &["../coop/data/admin.key"],
+            phrase!("a secret key, not a card"),
+        ),
+        (coop, &cards[..2], phrase!("another fingerprint")),
     ] {
         let Output { code, stderr, .. } = genesis(party, arguments);
-        assert!(code == 2 && stderr.contains(expected), "{arguments:?}: {stderr}");
+        assert!(code == 2 && stderr.says(expected), "{arguments:?}: {stderr}");
     }
     assert_eq!(fs::read_dir(&customer.dir).expect("its directory").count(), 0);
     assert_eq!(genesis(&customer, &cards).code, 0);
@@ -69,11 +78,11 @@ fn one_admin_changes_nothing_and_a_replaced_admin_does_not_count() {
     let voters = || -> Value { serde_json::from_str(&coop.ok(&["member", "list", "--json"])).expect("JSON") };
     assert!(
         coop.ok(&["member", "remove", "--id", "3"])
-            .contains("1 more admin")
+            .says(phrase!("1 more admin"))
     );
     assert!(
         coop.ok(&["member", "remove", "--id", "3"])
-            .contains("1 more admin")
+            .says(phrase!("1 more admin"))
     );
     assert_eq!(voters()["voters"], json!([1, 2, 3]));
 
@@ -92,7 +101,7 @@ fn one_admin_changes_nothing_and_a_replaced_admin_does_not_count() {
     assert!(
         factory
             .ok(&["member", "remove", "--id", "3"])
-            .contains("no longer a member")
+            .says(phrase!("no longer a member"))
     );
     assert_eq!(voters()["voters"], json!([1, 2]));
     coop.ok(&["audit", "--from", "data"]);
@@ -108,7 +117,7 @@ fn a_recovery_needs_a_majority_and_the_log_stays_auditable() {
 
     let [coop, factory, grid] = &parties.all;
     let recover = ["recover", "--from", "backup", "--yes"];
-    assert!(coop.ok(&recover).contains("Nothing is recovered yet"));
+    assert!(coop.ok(&recover).says(phrase!("Nothing is recovered yet")));
     let signed = [&recover[..], &["--signed", "data/recovery.json"]].concat();
     assert_eq!(
         coop.run(&["recover", "--sign", "data/recovery.json", "--yes"])
@@ -116,9 +125,9 @@ fn a_recovery_needs_a_majority_and_the_log_stays_auditable() {
         2
     );
     let Output { code, stderr, .. } = coop.run(&signed);
-    assert!(code == 1 && stderr.contains("1 more admin"), "{stderr}");
+    assert!(code == 1 && stderr.says(phrase!("1 more admin")), "{stderr}");
     factory.ok(&["recover", "--sign", "../coop/data/recovery.json", "--yes"]);
-    assert!(coop.ok(&signed).contains("Generation 1"));
+    assert!(coop.ok(&signed).says(phrase!("Generation 1")));
     for party in [factory, grid] {
         fs::copy(
             coop.dir.join("data/generation.json"),
@@ -143,6 +152,10 @@ fn a_recovery_needs_a_majority_and_the_log_stays_auditable() {
     parties.all.iter_mut().for_each(Party::kill9);
     for (source, warns) in [("backup", true), ("later", false)] {
         let plan = parties.all[2].ok(&["recover", "--from", source, "--yes"]);
-        assert_eq!(plan.contains("depends on one admin's signature"), warns, "{plan}");
+        assert_eq!(
+            plan.says(phrase!("depends on one admin's signature")),
+            warns,
+            "{plan}"
+        );
     }
 }

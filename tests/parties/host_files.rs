@@ -13,6 +13,8 @@ use crate::common::http::{Request, Response};
 use crate::common::parties::Party;
 use crate::common::{Output, copy, eventually};
 
+use phrases::{Says as _, phrase};
+
 fn listens_at(party: &Party, id: u64) -> String {
     let cluster = Cluster::read(&party.dir.join("cluster.toml")).expect("valid");
     let node = cluster.node(id).expect("listed");
@@ -50,7 +52,7 @@ fn only_the_own_node_with_a_certificate_for_a_dns_name_listens_on_all_addresses(
             let Output { code, stderr, .. } = coop.run(&["keys", "genesis", "../coop.card", "../mill.card"]);
             assert_eq!(code, 0, "{stderr}");
             assert_eq!(
-                stderr.contains("listens on all"),
+                stderr.says(phrase!("listens on all")),
                 is_new && expected.contains("[::]")
             );
             assert_eq!(listens_at(&coop, 1), expected);
@@ -76,7 +78,7 @@ fn a_node_on_all_addresses_follows_its_ports_and_never_falls_back_to_plain_http(
     );
     assert_eq!(listens_at(&coop, 1), "[::]:3001 192.0.2.7:4000");
     fs::remove_file(coop.dir.join("data/https.key")).expect("the key");
-    refused(&coop, &["node"], 2, "https.key: no such file");
+    refused(&coop, &["node"], 2, phrase!("https.key: no such file"));
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 
 use local_cluster::free_address;
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 use server::base::seams::{Clock as _, SystemClock};
 use server::keys::identity::card::Card;
@@ -81,7 +82,7 @@ pub(super) fn refused(party: &Party, arguments: &[&str], code: i32, expected: &s
         stderr,
     } = party.run(arguments);
     assert!(
-        found == code && stderr.contains(expected),
+        found == code && stderr.says(expected),
         "{arguments:?}: {found} {stdout}{stderr}"
     );
     assert!(files() == before, "{arguments:?} changed a file");
@@ -146,12 +147,17 @@ fn gate_joining_checks_the_fingerprint_and_every_card_and_running_nodes_follow_t
         coop,
         &add("../altered.card", "4"),
         2,
-        "changed after it was signed",
+        phrase!("changed after it was signed"),
     );
-    refused(coop, &add("../grid.card", "4"), 1, "the card of node 3");
-    refused(coop, &add("../mill.card", "2"), 1, "already a member");
-    assert!(coop.ok(&add("../mill.card", "4")).contains("1 more admin"));
-    refused(&mill, &join(&fingerprint, &CARDS), 1, "your node is not a member");
+    refused(coop, &add("../grid.card", "4"), 1, phrase!("the card of node 3"));
+    refused(coop, &add("../mill.card", "2"), 1, phrase!("already a member"));
+    assert!(coop.ok(&add("../mill.card", "4")).says(phrase!("1 more admin")));
+    refused(
+        &mill,
+        &join(&fingerprint, &CARDS),
+        1,
+        phrase!("your node is not a member"),
+    );
     for party in [factory, grid] {
         assert!(
             party
@@ -160,19 +166,24 @@ fn gate_joining_checks_the_fingerprint_and_every_card_and_running_nodes_follow_t
         );
     }
     let wrong = "0".repeat(64);
-    refused(&mill, &join(&wrong, &CARDS), 1, "another fingerprint");
-    refused(&mill, &join(&wrong[1..], &CARDS), 2, "64 hexadecimal digits");
+    refused(&mill, &join(&wrong, &CARDS), 1, phrase!("another fingerprint"));
+    refused(
+        &mill,
+        &join(&wrong[1..], &CARDS),
+        2,
+        phrase!("64 hexadecimal digits"),
+    );
     refused(
         &mill,
         &join(&fingerprint, &[CARDS[0], "../altered.card"]),
         2,
-        "changed after it was signed",
+        phrase!("changed after it was signed"),
     );
     refused(
         &mill,
         &join(&fingerprint, &[CARDS[0], "../stranger.card"]),
         1,
-        "not registered",
+        phrase!("not registered"),
     );
     nodes.push(Running::start(&mill, &join(&fingerprint, &CARDS)[1..]));
     compares(coop, &[1, 2, 3, 4]);
@@ -183,7 +194,7 @@ fn gate_joining_checks_the_fingerprint_and_every_card_and_running_nodes_follow_t
         &stranger,
         &join(&fingerprint, &["../mill.card"]),
         1,
-        "include a founder's card",
+        phrase!("include a founder's card"),
     );
 
     // The mill drops the certificate of node 1, whose card its running node was started with.
@@ -196,8 +207,11 @@ fn gate_joining_checks_the_fingerprint_and_every_card_and_running_nodes_follow_t
     make_card(factory, "factory", &["--renew"]);
     nodes.push(Running::start(factory, &[]));
     // Its own file already has the new address, and its signature counts all the same.
-    assert!(factory.ok(&add(CARDS[1], "2")).contains("1 more admin"));
-    assert!(coop.ok(&add(CARDS[1], "2")).contains("Node 2 is registered at"));
+    assert!(factory.ok(&add(CARDS[1], "2")).says(phrase!("1 more admin")));
+    assert!(
+        coop.ok(&add(CARDS[1], "2"))
+            .says(phrase!("Node 2 is registered at"))
+    );
     for party in [grid, &mill] {
         party.ok(&add(CARDS[1], "2"));
     }
@@ -213,25 +227,28 @@ fn gate_joining_checks_the_fingerprint_and_every_card_and_running_nodes_follow_t
     eventually("the mill refuses the certificate of node 1", SOON, || {
         survey(&mill)?["nodes"][0]
             .to_string()
-            .contains("not trusted")
+            .says(phrase!("not trusted"))
             .then_some(())
     });
     compares(coop, &[1, 2, 3, 4]);
     let Output { code, stderr, .. } = mill.run(&add(CARDS[0], "1"));
-    assert!(code == 0 && stderr.contains("Nothing was signed"), "{stderr}");
+    assert!(
+        code == 0 && stderr.says(phrase!("Nothing was signed")),
+        "{stderr}"
+    );
 
     for party in [coop, factory, &mill] {
         let Output { code, stderr, .. } = party.run(&["member", "remove", "--id", "3"]);
         let is_pending = party.id == coop.id;
         assert_eq!(
-            (code, stderr.contains("restore it with")),
+            (code, stderr.says(phrase!("restore it with"))),
             (0, is_pending),
             "{stderr}"
         );
         let bundle = fs::read_to_string(party.dir.join("certificates.pem")).expect("the bundle");
         assert!(!bundle.contains("# node 3") && bundle.matches("BEGIN").count() == 3);
     }
-    refused(coop, &add(CARDS[2], "3"), 1, "was removed");
+    refused(coop, &add(CARDS[2], "3"), 1, phrase!("was removed"));
     refused(coop, &add(CARDS[2], "5"), 1, "key_taken");
     for party in [coop, factory] {
         party.ok(&add("../stranger.card", "5"));
@@ -240,7 +257,7 @@ fn gate_joining_checks_the_fingerprint_and_every_card_and_running_nodes_follow_t
         &stranger,
         &join(&fingerprint, &CARDS),
         1,
-        "grid.card: its node key is not registered",
+        phrase!("grid.card: its node key is not registered"),
     );
     for party in &founders[..2] {
         assert!(
@@ -279,7 +296,7 @@ fn a_node_joins_with_the_ca_of_its_flag_or_its_file_and_keeps_it() {
 
     let out = coop.run(&["status"]).stdout;
     assert!(
-        out.contains(&format!("No status from {api}: the certificate's issuer")),
+        out.says(phrase!("No status from {api}: the certificate's issuer", api)),
         "{out}"
     );
 
@@ -335,7 +352,7 @@ fn a_host_is_told_what_is_wrong_with_its_addresses_and_its_card() {
     assert!(
         card(&["--api", "a:1", "--peer", "0.0.0.0:2"])
             .stderr
-            .contains("set bind_peer")
+            .says(phrase!("set bind_peer"))
     );
 
     let first = card(&["--host", "127.0.0.1"]);
@@ -345,12 +362,12 @@ fn a_host_is_told_what_is_wrong_with_its_addresses_and_its_card() {
     );
     make_card(&party, "stale", &[]);
     make_card(&party, "coop", &["--renew"]);
-    refused(&party, &["node"], 2, "has no id yet");
+    refused(&party, &["node"], 2, phrase!("has no id yet"));
     refused(
         &party,
         &["keys", "genesis", "../stale.card"],
         2,
-        "your newest card",
+        phrase!("your newest card"),
     );
     party.ok(&["keys", "genesis", CARDS[0]]);
     let Output { code, stderr, .. } = party.run(&["member", "list"]);
@@ -364,8 +381,8 @@ fn a_host_is_told_what_is_wrong_with_its_addresses_and_its_card() {
     let file = party.dir.join("cluster.toml");
     let text = fs::read_to_string(&file).expect("the cluster file");
     for (old, option) in [
-        ("\"127.0.0.1:", "set bind_peer = "),
-        ("//127.0.0.1:", "set bind_api = "),
+        ("\"127.0.0.1:", phrase!("set bind_peer = ")),
+        ("//127.0.0.1:", phrase!("set bind_api = ")),
     ] {
         fs::write(&file, text.replace(old, &old.replace("127.0.0.1", "192.0.2.1"))).expect("written");
         refused(&party, &["node"], 2, option);
@@ -380,20 +397,25 @@ fn status_names_a_wrong_node_key_before_and_after_the_first_election() {
     let key = key_x(&public(&grid.key("data/node-3/node.key")));
     let error = grid.run(&["member", "list"]).stderr;
     assert!(
-        error.contains("connection refused") && !error.contains("gridseal up"),
+        error.says(phrase!("connection refused")) && !error.contains("gridseal up"),
         "{error}"
     );
 
     parties.all[2].spawn();
-    for (place, expected) in [(0, "not the one in its genesis"), (1, "isn't the registered one")] {
+    for (place, expected) in [
+        (0, phrase!("not the one in its genesis")),
+        (1, phrase!("isn't the registered one")),
+    ] {
         parties.all[place].spawn();
         let out = eventually("status names the key", SOON, || {
             let out = parties.all[0].run(&["status"]).stdout;
-            let is_settled = !out.contains("Node 1 isn't ready") && !out.contains("Node 2 isn't ready");
-            (out.contains(expected) && is_settled).then_some(out)
+            let is_settled =
+                out.omits(phrase!("Node 1 isn't ready")) && out.omits(phrase!("Node 2 isn't ready"));
+            (out.says(expected) && is_settled).then_some(out)
         });
-        let blames_network =
-            |line: &str| (line.contains("ode 3")) && (line.contains("firewall") || line.contains("network"));
+        let blames_network = |line: &str| {
+            (line.contains("ode 3")) && (line.says(phrase!("firewall")) || line.contains("network"))
+        };
         assert!(out.contains(&key) && !out.lines().any(blames_network), "{out}");
     }
 }

@@ -6,6 +6,7 @@ use std::thread;
 
 use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Grant, Limit, Role, SealPolicy};
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 use server::keys::identity::{key_x, public};
 
@@ -128,7 +129,7 @@ fn sign_all(together: bool) {
         code: exit, stderr, ..
     } = coop.run(&["call", "access.replaceKey", &old, &new, "--key", "data/admin.key"]);
     assert!(
-        exit == 1 && stderr.contains("already made this change"),
+        exit == 1 && stderr.says(phrase!("already made this change")),
         "{stderr}"
     );
 }

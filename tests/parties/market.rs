@@ -3,6 +3,7 @@
 use std::fs;
 
 use ledger::Role;
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use crate::common::cluster::SOON;
@@ -102,7 +103,7 @@ fn clearings_last_and_a_recovery_voids_open_books() {
             KEY,
         ])
         .stderr;
-    assert!(error.contains("write a list as assets:="), "{error}");
+    assert!(error.says(phrase!("write a list as assets:=")), "{error}");
     let first = eventually("orders arrive before their gate", SOON, || {
         let first = call(coop, "market.get", json!({"marketId": "m"}))["open"][2]["epoch"].as_u64()?;
         // An archive group begins at an even epoch.
@@ -162,13 +163,13 @@ fn clearings_last_and_a_recovery_voids_open_books() {
     );
     let Output { code, stdout, stderr } = verify(coop, proof);
     assert!(
-        code == 0 && stdout.contains("s sold 1000 Wh for 0.150000"),
+        code == 0 && stdout.says(phrase!("s sold 1000 Wh for 0.150000")),
         "{stdout}{stderr}"
     );
     let with_since = "verify proof.json --genesis data/genesis.json --since proof.json";
     let Output { code, stderr, .. } = coop.run(&Vec::from_iter(with_since.split(' ')));
     assert!(
-        code == 2 && stderr.contains("--since applies to a bill"),
+        code == 2 && stderr.says(phrase!("--since applies to a bill")),
         "{stderr}"
     );
     for path in ["/price", "/proof/clearing/terms/k", "/proof/member/fill/payment"] {
@@ -188,7 +189,7 @@ fn clearings_last_and_a_recovery_voids_open_books() {
             let (from, to) = (format!("--from={first}"), format!("--to={}", first + 1));
             let draft = party.ok(&["bill", asset, &from, &to, "--draft", "--key", KEY]);
             assert!(
-                draft.contains(&format!(": {due} ")) && draft.contains("NOT FINAL"),
+                draft.contains(&format!(": {due} ")) && draft.says(phrase!("NOT FINAL")),
                 "{draft}"
             );
         }
@@ -209,9 +210,10 @@ fn clearings_last_and_a_recovery_voids_open_books() {
     assert_eq!(report["withheld_from"], placed["index"]);
     assert!(report["index"].as_u64() < placed["index"].as_u64(), "{report}");
     let Output { stdout, stderr, .. } = coop.run(&["log", "-n", "999", "--key", KEY]);
-    assert_eq!(json!(stdout.matches(" cleared ").count()), BOOKS, "{stdout}");
+    assert_eq!(json!(stdout.times_said(phrase!(" cleared "))), BOOKS, "{stdout}");
+    let first_order = &placed["index"];
     assert!(
-        stderr.contains(&format!("from {} on are withheld", placed["index"])),
+        stderr.says(phrase!("from {first_order} on are withheld", first_order)),
         "{stderr}"
     );
 
@@ -235,7 +237,7 @@ fn clearings_last_and_a_recovery_voids_open_books() {
         "--signed",
         "data/recovery.json",
     ];
-    assert!(coop.ok(&recover[..4]).contains("become void"));
+    assert!(coop.ok(&recover[..4]).says(phrase!("become void")));
     factory.ok(&["recover", "--sign", "../coop/data/recovery.json", "--yes"]);
     coop.ok(&recover);
     for party in [factory, grid] {

@@ -7,6 +7,7 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 use ledger::Role;
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 
 use crate::common::cluster::SOON;
@@ -150,7 +151,7 @@ impl Street {
     fn await_seals(&self, name: &str) {
         let line = format!("bill {name}/meter {} --wait --timeout 120 --draft", self.period());
         let draft = work(self.party(name), &line);
-        assert!(!draft.contains("NOT FINAL"), "{draft}");
+        assert!(draft.omits(phrase!("NOT FINAL")), "{draft}");
     }
 
     /// Waits for a party's final bill.
@@ -223,6 +224,6 @@ fn gate_later_files_and_a_signing_client_take_few_entries_and_no_archive_files()
     // A tick of the leader may fall into this time.
     let before = street.applied();
     let sealed = work(street.party("coop"), "seal --month 2025-02");
-    assert!(sealed.contains("0 of 2688 epochs"), "{sealed}");
+    assert!(sealed.says(phrase!("0 of 2688 epochs")), "{sealed}");
     assert!(street.applied() - before <= 2);
 }

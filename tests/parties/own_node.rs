@@ -6,6 +6,7 @@ use std::net::TcpListener;
 use std::path::Path;
 
 use local_cluster::free_address;
+use phrases::phrase;
 
 use super::hosts::{Running, refused, with_card};
 use crate::common::cluster::SOON;
@@ -55,7 +56,12 @@ fn its_commands_reach_the_listening_address_and_a_customers_copy_does_not() {
         text.replace("id = 1\n", "id = 2\n"),
     )
     .expect("written");
-    refused(&shop, &["status"], 3, "node 1 answered in place of node 2");
+    refused(
+        &shop,
+        &["status"],
+        3,
+        phrase!("node 1 answered in place of node 2"),
+    );
     fs::rename(shop.dir.join("data/node-2"), shop.dir.join("data/node-1")).expect("moved");
 
     fs::write(

@@ -4,6 +4,7 @@ use std::fs;
 
 use ledger::Role;
 use ledger::crypto::jws::base64url_decode;
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use crate::common::Output;
@@ -25,7 +26,7 @@ pub(super) fn says(party: &Party, command: &str, code: i32, expected: &str) -> S
         stderr,
     } = party.run(&Vec::from_iter(command.split(' ')));
     let text = stdout + &stderr;
-    assert!(got == code && text.contains(expected), "{command}: {got}: {text}");
+    assert!(got == code && text.says(expected), "{command}: {got}: {text}");
     text
 }
 
@@ -91,9 +92,9 @@ impl Buyer<'_> {
 
         bill(self.party, asset, month, name);
         let verify = format!("verify sent/{name}.proof.json {name}.html --genesis data/genesis.json");
-        let verdict = says(self.party, &verify, 0, "agrees with this proof");
+        let verdict = says(self.party, &verify, 0, phrase!("agrees with this proof"));
         assert!(
-            !verdict.contains("NOT COMPARED") && !verdict.contains("the invoice charges"),
+            verdict.omits(phrase!("NOT COMPARED")) && verdict.omits(phrase!("the invoice charges")),
             "{verdict}"
         );
 
@@ -176,7 +177,7 @@ fn gate_each_buyers_invoices_verify_and_add_up_to_its_own_bill() {
         coop,
         &format!("{} --to grid/depot", invoice("january")),
         0,
-        "from it too: factory/plant",
+        phrase!("from it too: factory/plant"),
     );
     assert_eq!(mill.receive(coop, 1, "january"), "211.82");
     assert_eq!(depot.receive(coop, 1, "january"), "16.04");
@@ -191,7 +192,7 @@ fn gate_each_buyers_invoices_verify_and_add_up_to_its_own_bill() {
     assert_eq!(mill.receive(coop, 2, "february"), "209.44");
     assert_eq!(depot.receive(coop, 2, "february"), "16.04");
     let outdated = "verify sent/february.proof.json january.html --genesis data/genesis.json";
-    says(factory, outdated, 1, "a correction may lie between");
+    says(factory, outdated, 1, phrase!("a correction may lie between"));
 
     // February is billed again, and only one buyer's energy has changed.
     book(&parties, "factory/plant", 2, "--drawn 1000kWh");
@@ -202,7 +203,7 @@ fn gate_each_buyers_invoices_verify_and_add_up_to_its_own_bill() {
         coop,
         &format!("{} --to grid/depot", invoice("again")),
         1,
-        "nothing to charge",
+        phrase!("nothing to charge"),
     );
 
     bill(coop, "coop/roof", 3, "march");
@@ -234,12 +235,12 @@ fn check_amendment(parties: &Parties) {
     );
 
     let invoice = "invoice sent/april.proof.json --letterhead roof.toml --number late --out ../factory/late.html --json";
-    says(coop, invoice, 1, "add --amend");
+    says(coop, invoice, 1, phrase!("add --amend"));
     assert_eq!(json(coop, &format!("{invoice} --amend"))["total"], "17.85");
 
     bill(factory, "factory/plant", 4, "late");
     let verify = "verify sent/late.proof.json late.html --strict --genesis data/genesis.json";
-    says(factory, verify, 0, "agrees with this proof");
+    says(factory, verify, 0, phrase!("agrees with this proof"));
 }
 
 fn check_privacy(factory: &Party, grid: &Party) {
@@ -262,7 +263,7 @@ fn check_privacy(factory: &Party, grid: &Party) {
     }
 
     let misdirected = "verify sent/january.proof.json ../factory/january.html --genesis data/genesis.json";
-    says(grid, misdirected, 1, "the proof is a bill of grid/depot");
+    says(grid, misdirected, 1, phrase!("the proof is a bill of grid/depot"));
 }
 
 #[test]
@@ -297,5 +298,5 @@ fn gate_swapped_parties_replace_their_ppa_with_each_others_approval() {
     }
     signed(coop, "approve sun-2");
 
-    says(factory, bill, 0, "due: 0.20");
+    says(factory, bill, 0, phrase!("due: 0.20"));
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 
 use ledger::Role;
+use phrases::{Says as _, phrase};
 
 use super::ppa_invoices::signed;
 use crate::common::parties::{Parties, Party};
@@ -165,7 +166,7 @@ fn check_all_commands(is_known: bool) {
         if !command.starts_with("role") && *command != "status" {
             let said = refusal(coop, &line).expect(&line);
             assert!(
-                said.contains("pass --key FILE or set GRIDSEAL_KEY"),
+                said.says(phrase!("pass --key FILE or set GRIDSEAL_KEY")),
                 "{line}: {said}"
             );
         }
@@ -207,7 +208,7 @@ fn the_table_has_every_command_that_takes_a_key() {
 
         let lists = help.split("\n\n").filter(|block| {
             let heading = block.lines().next().unwrap_or_default();
-            heading.starts_with("Commands") || heading.starts_with("More commands")
+            heading.says_first(phrase!("Commands")) || heading.says_first(phrase!("More commands"))
         });
         let rows = lists.flat_map(|list| list.lines().skip(1));
         let names = rows.filter_map(|row| row.split_whitespace().next());

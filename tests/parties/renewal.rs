@@ -8,6 +8,7 @@ use std::process::Stdio;
 use ed25519_dalek::SigningKey;
 use ledger::Timestamp;
 use ledger::state::rules_version::NEWEST;
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 use server::base::seams::{Clock as _, SystemClock};
 use server::keys::identity::card::Card;
@@ -54,7 +55,7 @@ fn add(card: &str) -> [&str; 5] {
 fn warns(party: &Party, arguments: &[&str], expected: &str) {
     let Output { code, stderr, .. } = party.run(arguments);
     assert!(
-        code == 0 && stderr.contains(expected),
+        code == 0 && stderr.says(expected),
         "{arguments:?}: {code} {stderr}"
     );
 }
@@ -81,7 +82,7 @@ fn without_a_leader_only_a_newer_card_with_both_known_keys_is_accepted() {
     ] {
         write_card(&shop, file, seeds, age_days);
     }
-    warns(&shop, &["keys", "genesis", "expired"], "has expired");
+    warns(&shop, &["keys", "genesis", "expired"], phrase!("has expired"));
     warns(&shop, &add("newer"), UNCHECKED);
 
     for has_records in [true, false] {
@@ -89,10 +90,15 @@ fn without_a_leader_only_a_newer_card_with_both_known_keys_is_accepted() {
             remove_records(&shop.dir.join("cluster.toml"));
         }
         for card in ["other-node", "other-admin", "swapped"] {
-            refused(&shop, &add(card), 3, "only the cluster can confirm");
+            refused(&shop, &add(card), 3, phrase!("only the cluster can confirm"));
         }
-        refused(&shop, &["member", "add", "newer", "--id", "2"], 3, "Check --id");
-        refused(&shop, &add("older"), 1, "a newer card of node 1");
+        refused(
+            &shop,
+            &["member", "add", "newer", "--id", "2"],
+            3,
+            phrase!("Check --id"),
+        );
+        refused(&shop, &add("older"), 1, phrase!("a newer card of node 1"));
         let repeated = shop.ok(&[&add("newer")[..], &["--json"]].concat());
         assert_eq!(
             serde_json::from_str::<Value>(&repeated).expect("JSON"),
@@ -106,8 +112,8 @@ fn without_a_leader_only_a_newer_card_with_both_known_keys_is_accepted() {
     );
 
     for (lost, expected) in [
-        ("data/genesis.json", "and keep it"),
-        ("cluster.toml", "replaces a newer one"),
+        ("data/genesis.json", phrase!("and keep it")),
+        ("cluster.toml", phrase!("replaces a newer one")),
     ] {
         fs::remove_file(shop.dir.join(lost)).expect("a file");
         warns(&shop, &["keys", "genesis", "expired"], expected);
@@ -134,11 +140,15 @@ fn a_founding_card_never_silently_replaces_one_with_other_keys_or_another_host()
         let accepted = ["cluster.toml", "certificates.pem"].map(read);
 
         remove("data/genesis.json");
-        warns(&shop, &["keys", "genesis", "founding"], "and keep it");
+        warns(&shop, &["keys", "genesis", "founding"], phrase!("and keep it"));
         assert_eq!(["cluster.toml", "certificates.pem"].map(read), accepted);
 
         remove("cluster.toml");
-        warns(&shop, &["keys", "genesis", "founding"], "replaces a newer one");
+        warns(
+            &shop,
+            &["keys", "genesis", "founding"],
+            phrase!("replaces a newer one"),
+        );
     }
 }
 
@@ -191,7 +201,7 @@ fn a_running_client_follows_a_renewal_once_its_customer_has_added_the_card() {
             let header = json!({"action": "cluster.genesis", "idempotency_key": ""});
             writeln!(input, "{header}\n{{}}").expect("the client runs");
             let result = results.next().expect("a result").expect("text");
-            result.contains(expected).then_some(())
+            result.says(expected).then_some(())
         });
     };
     call_until("epoch_ms");
@@ -200,10 +210,10 @@ fn a_running_client_follows_a_renewal_once_its_customer_has_added_the_card() {
     drop(node);
     remake_card(&coop, "../renewed.card", &["--renew"]);
     let _node = start(&coop);
-    call_until("not trusted");
+    call_until(phrase!("not trusted"));
     warns(&shop, &add("../renewed.card"), UNCHECKED);
     call_until("epoch_ms");
-    refused(&shop, &add("../coop.card"), 1, "a newer card");
+    refused(&shop, &add("../coop.card"), 1, phrase!("a newer card"));
 
     drop(input);
     assert!(client.wait().expect("it ends").success());
@@ -226,5 +236,10 @@ fn keys_that_were_accepted_with_the_cluster_replace_those_of_the_genesis() {
     warns(&shop, &add("../new-key.card"), UNCHECKED);
     fs::rename(&retired, &admin).expect("the key");
     remake_card(&coop, "../old-key.card", &["--renew"]);
-    refused(&shop, &add("../old-key.card"), 3, "only the cluster can confirm");
+    refused(
+        &shop,
+        &add("../old-key.card"),
+        3,
+        phrase!("only the cluster can confirm"),
+    );
 }

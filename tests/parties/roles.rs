@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use phrases::{Says as _, phrase};
+
 use crate::common::parties::{Parties, Party};
 use crate::common::{Output, program};
 
@@ -13,7 +15,7 @@ fn says(party: &Party, command: &str, code: i32, expected: &str) -> String {
         stderr,
     } = party.run(&Vec::from_iter(command.split(' ')));
     let text = stdout + &stderr;
-    assert!(got == code && text.contains(expected), "{command}: {got}: {text}");
+    assert!(got == code && text.says(expected), "{command}: {got}: {text}");
     text
 }
 
@@ -29,45 +31,43 @@ fn roles_and_assets_lead_to_a_ppa_and_mistakes_change_nothing() {
         coop,
         "role grant operator,owner --to ../coop.pub --on coop/",
         2,
-        "possible values",
+        phrase!("possible values"),
     );
     says(
         coop,
         "role grant operator --to nobody.pub --on coop/",
         2,
-        "expected a public key",
+        phrase!("expected a public key"),
     );
     says(
         coop,
         "role grant operator --to ../coop.card --on coop/",
         2,
-        "only a public key",
+        phrase!("only a public key"),
     );
     let refusal = says(
         coop,
         "role grant operator --to work.key --on coop/",
         2,
-        "secret key",
+        phrase!("secret key"),
     );
     let secret = fs::read_to_string(coop.dir.join("work.key")).expect("the key");
     assert!(secret.split_whitespace().all(|word| !refusal.contains(word)));
 
     let grant = "role grant operator,metering --to ../coop.pub --on coop/";
     for _ in 0..2 {
-        says(coop, grant, 0, "Once 1 more admin has run");
+        says(coop, grant, 0, phrase!("Once 1 more admin has run"));
     }
     assert!(!says(grid, "role list", 0, "admin").contains("operator"));
     says(
         coop,
         "asset add coop/roof --key work.key",
         1,
-        "needs the role `operator`",
+        phrase!("needs the role `operator`"),
     );
     for admin in [grid, factory] {
         assert_eq!(
-            says(admin, grant, 0, "begin with coop/")
-                .matches("In force")
-                .count(),
+            says(admin, grant, 0, phrase!("begin with coop/")).times_said(phrase!("In force")),
             2
         );
     }
@@ -88,14 +88,22 @@ fn roles_and_assets_lead_to_a_ppa_and_mistakes_change_nothing() {
             expected,
         )
     };
-    add("coop/roof --upstream coop/farm", 1, "coop/farm doesn't exist");
-    add("coop/farm", 0, "Created");
-    add("coop/roof --upstream coop/farm", 0, "Created");
-    add("coop/roof --upstream coop/farm", 0, "Nothing was changed");
-    add("coop/roof", 0, "Nothing was changed");
-    add("coop/farm --upstream coop/roof", 1, "was not changed");
-    assert!(add("factory/plant", 1, "needs the role `operator`").contains(" role grant operator "));
-    add("coop/", 2, "this is a scope");
+    add(
+        "coop/roof --upstream coop/farm",
+        1,
+        phrase!("coop/farm doesn't exist"),
+    );
+    add("coop/farm", 0, phrase!("Created"));
+    add("coop/roof --upstream coop/farm", 0, phrase!("Created"));
+    add(
+        "coop/roof --upstream coop/farm",
+        0,
+        phrase!("Nothing was changed"),
+    );
+    add("coop/roof", 0, phrase!("Nothing was changed"));
+    add("coop/farm --upstream coop/roof", 1, phrase!("was not changed"));
+    assert!(add("factory/plant", 1, phrase!("needs the role `operator`")).contains(" role grant operator "));
+    add("coop/", 2, phrase!("this is a scope"));
     says(coop, "asset add coop/shed", 1, "--key FILE");
     let roof = says(
         coop,
@@ -106,14 +114,19 @@ fn roles_and_assets_lead_to_a_ppa_and_mistakes_change_nothing() {
     assert_eq!(roof.matches("coop/farm").count(), 2, "{roof}");
 
     let ppa = "ppa add sun --seller coop/roof --buyer factory/plant --energy 1kWh --price 9ct --key work.key";
-    says(coop, ppa, 1, "asset add factory/plant --key FILE");
-    says(factory, "asset add factory/plant --key work.key", 0, "Created");
-    says(coop, ppa, 0, "Proposed");
+    says(coop, ppa, 1, phrase!("asset add factory/plant --key FILE"));
+    says(
+        factory,
+        "asset add factory/plant --key work.key",
+        0,
+        phrase!("Created"),
+    );
+    says(coop, ppa, 0, phrase!("Proposed"));
     let reader = format!(
         "role grant reader --to {} --on coop/roof --key work.key",
         of_factory.trim()
     );
-    says(coop, &reader, 0, "the one asset coop/roof");
+    says(coop, &reader, 0, phrase!("the one asset coop/roof"));
 
     // Where there is no admin's key, that of the environment signs.
     let elsewhere = program()
@@ -126,8 +139,8 @@ fn roles_and_assets_lead_to_a_ppa_and_mistakes_change_nothing() {
 
     // A role that the key lacks doesn't keep the next one from being revoked.
     let revoke = "role revoke auditor,metering --from ../coop.pub --on coop/";
-    says(coop, revoke, 1, "Once 1 more admin has run");
-    says(grid, revoke, 1, "In force");
+    says(coop, revoke, 1, phrase!("Once 1 more admin has run"));
+    says(grid, revoke, 1, phrase!("In force"));
     assert!(!says(factory, "role list", 0, "operator").contains("metering"));
 
     // What the operator has granted to another key outlives its own, so each admin decides on it.
@@ -145,13 +158,13 @@ fn roles_and_assets_lead_to_a_ppa_and_mistakes_change_nothing() {
         coop,
         &format!("{replace} --accept kept-grants"),
         0,
-        "accepted kept-grants",
+        phrase!("accepted kept-grants"),
     );
     let digest = signed.split('"').find(|word| word.len() == 64).expect("a digest");
     let approve = format!("approve {digest} --key data/admin.key");
     says(grid, &approve, 1, "kept-grants");
-    says(coop, &drop, 0, "Signed");
-    says(grid, &drop, 0, "In force");
-    says(grid, &approve, 0, "in effect");
+    says(coop, &drop, 0, phrase!("Signed"));
+    says(grid, &drop, 0, phrase!("In force"));
+    says(grid, &approve, 0, phrase!("in effect"));
     assert!(!says(factory, "role list", 0, "operator").contains("coop/"));
 }

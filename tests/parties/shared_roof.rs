@@ -4,6 +4,7 @@ use std::fs;
 use std::ops::Range;
 
 use ledger::{Action, Epoch, GramsCo2, Role, Settlement, Wh};
+use phrases::{Says as _, phrase};
 use rand_xoshiro::SplitMix64;
 use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
@@ -65,7 +66,7 @@ impl Street {
         let add = format!(
             "ppa add {id} --seller coop/roof --buyer {buyer} --energy 90kWh --price 10ct {terms} --key own.key"
         );
-        let said = says(self.owner("coop/roof"), &add, 0, "Proposed");
+        let said = says(self.owner("coop/roof"), &add, 0, phrase!("Proposed"));
         signed(self.owner(buyer), &format!("approve {id}"));
         self.approve_all();
         said
@@ -100,11 +101,11 @@ impl Street {
             "gridseal ppa",
             "gridseal book",
             "gridseal import",
-            "swapped",
+            phrase!("swapped"),
             "direction",
         ];
         assert!(
-            code == 0 && !advises.iter().any(|words| stderr.contains(words)),
+            code == 0 && !advises.iter().any(|words| stderr.says(words)),
             "{line}: {stderr}"
         );
         millionths(&stdout.parse::<Value>().expect("JSON")["due"])
@@ -165,7 +166,7 @@ fn gate_a_pools_newcomer_needs_the_approvals_that_its_seller_is_told() {
         factory,
         &format!("ppa add ann --buyer factory/flat {terms}"),
         1,
-        "Let that seller's operator propose it",
+        phrase!("Let that seller's operator propose it"),
     );
     street.sell(
         "ann",
@@ -177,22 +178,27 @@ fn gate_a_pools_newcomer_needs_the_approvals_that_its_seller_is_told() {
         coop,
         &format!("ppa add ben --buyer grid/flat {terms}"),
         0,
-        "reduces what the others get",
+        phrase!("reduces what the others get"),
     );
-    assert!(said.contains("don't have to approve"), "{said}");
-    says(grid, "approve ben --key own.key", 0, "Signed, and in effect");
+    assert!(said.says(phrase!("don't have to approve")), "{said}");
+    says(
+        grid,
+        "approve ben --key own.key",
+        0,
+        phrase!("Signed, and in effect"),
+    );
 
     says(
         coop,
         &format!("ppa add cyd --buyer grid/depot --from 2021-08-01 {terms}"),
         0,
-        "must approve it too",
+        phrase!("must approve it too"),
     );
     says(
         grid,
         "approve cyd --key own.key",
         0,
-        "the operators of `coop/roof`, `factory/flat`",
+        phrase!("the operators of `coop/roof`, `factory/flat`"),
     );
     street.approve_all();
 
@@ -206,9 +212,14 @@ fn gate_a_pools_newcomer_needs_the_approvals_that_its_seller_is_told() {
 
     // The notice protects against the seller's own assets.
     let own = format!("ppa add own --buyer coop/hall {terms}");
-    let said = says(coop, &own, 0, "It waits for the operators of `factory/flat`");
+    let said = says(
+        coop,
+        &own,
+        0,
+        phrase!("It waits for the operators of `factory/flat`"),
+    );
     assert!(
-        said.contains("reduces what") && !said.contains("don't have to"),
+        said.says(phrase!("reduces what")) && said.omits(phrase!("don't have to")),
         "{said}"
     );
 }
@@ -228,20 +239,40 @@ fn gate_a_request_that_waits_counts_as_a_member_of_its_pool() {
         )
     };
     for _ in 0..2 {
-        says(coop, &add("hall", " --share 60%"), 0, "not in effect yet");
+        says(
+            coop,
+            &add("hall", " --share 60%"),
+            0,
+            phrase!("not in effect yet"),
+        );
     }
-    says(coop, &add("barn", ""), 1, "Adding hall still waits");
-    says(coop, &add("barn", " --share 41%"), 1, "add up to 101 %");
-    says(coop, &add("hall", " --share 70% --force"), 0, "is withdrawn");
+    says(coop, &add("barn", ""), 1, phrase!("Adding hall still waits"));
+    says(coop, &add("barn", " --share 41%"), 1, phrase!("add up to 101 %"));
+    says(
+        coop,
+        &add("hall", " --share 70% --force"),
+        0,
+        phrase!("is withdrawn"),
+    );
 
     // This takes effect first, so the pool gets the place after it.
     signed(
         coop,
         "ppa add shop --seller coop/roof --buyer coop/shop --energy 1kWh --price 9ct",
     );
-    says(coop, &add("barn", " --share 20%"), 0, "in a pool with hall.");
-    says(coop, &add("silo", " --share 11%"), 1, "add up to 101 %");
-    says(coop, &add("silo", " --share 10%"), 0, "not in effect yet");
+    says(
+        coop,
+        &add("barn", " --share 20%"),
+        0,
+        phrase!("in a pool with hall."),
+    );
+    says(coop, &add("silo", " --share 11%"), 1, phrase!("add up to 101 %"));
+    says(
+        coop,
+        &add("silo", " --share 10%"),
+        0,
+        phrase!("not in effect yet"),
+    );
 
     street.approve_all();
     let listed = json(coop, "ppa list --json --key own.key");
@@ -285,13 +316,13 @@ fn a_counterparty_can_approve_withheld_values_but_not_guess_them() {
         coop,
         &format!("approve {alias} --key own.key"),
         0,
-        "Signed by all",
+        phrase!("Signed by all"),
     );
     says(
         factory,
         &format!("approve {alias} --key own.key"),
         0,
-        "Signed, and in effect",
+        phrase!("Signed, and in effect"),
     );
 }
 
@@ -311,21 +342,26 @@ fn gate_pending_warns_of_an_order_that_would_split_a_pool_and_drops_a_lapsed_pro
 
     let add = "ppa add ben --seller coop/roof --buyer grid/flat --energy 9kWh --price 10ct --delivery shared --from 2021-07-01";
     signed(coop, add);
-    says(factory, "pending --key own.key", 0, "would split the pool");
+    says(
+        factory,
+        "pending --key own.key",
+        0,
+        phrase!("would split the pool"),
+    );
     let order = json(factory, "pending --json --key own.key")["actions"][0]["digest"].clone();
     let approve = format!("approve {} --key own.key", order.as_str().expect("a digest"));
-    says(factory, &approve, 1, "would split the pool");
+    says(factory, &approve, 1, phrase!("would split the pool"));
 
     // The confirmation waits for the others, and then its proposer loses the role.
-    says(grid, "approve ben --key own.key", 0, "It is");
+    says(grid, "approve ben --key own.key", 0, phrase!("It is"));
     let grant = ledger::Grant {
         key: ledger::PublicKey(coop.key("own.key").verifying_key().to_bytes()),
         role: Role::Operator,
         scope: "coop/".parse().expect("a scope"),
     };
     street.parties.by_majority(&Action::Revoke { grant });
-    says(grid, "pending --key own.key", 0, "Nothing waits");
-    says(grid, "pending --signed --key own.key", 0, "has lapsed");
+    says(grid, "pending --key own.key", 0, phrase!("Nothing waits"));
+    says(grid, "pending --signed --key own.key", 0, phrase!("has lapsed"));
 }
 
 #[test]
@@ -338,12 +374,32 @@ fn gate_the_nodes_give_energy_that_returns_to_a_cap_to_the_next_day() {
     street.book("coop/roof", first..first + 2, || -20_000);
     street.book("grid/depot", first..first + 2, || 8000);
     let period = "--from 2021-07-01 --to 2021-07-02 --wait --timeout 60 --complete --key own.key";
-    says(coop, &format!("bill coop/roof {period}"), 0, "due: -1.00");
+    says(
+        coop,
+        &format!("bill coop/roof {period}"),
+        0,
+        phrase!("due: -1.00"),
+    );
 
     // The first day now leaves 7 kWh for the second, which got only 2.
     street.book("grid/depot", first..first + 1, || 3000);
     let second_day = "--from 2021-07-02 --to 2021-07-02 --wait --timeout 60 --key own.key";
-    says(grid, &format!("bill grid/depot {second_day}"), 0, "due: 0.70");
-    says(coop, &format!("bill coop/roof {period}"), 0, "due: -1.00");
-    says(grid, &format!("bill grid/depot {period}"), 0, "due: 1.00");
+    says(
+        grid,
+        &format!("bill grid/depot {second_day}"),
+        0,
+        phrase!("due: 0.70"),
+    );
+    says(
+        coop,
+        &format!("bill coop/roof {period}"),
+        0,
+        phrase!("due: -1.00"),
+    );
+    says(
+        grid,
+        &format!("bill grid/depot {period}"),
+        0,
+        phrase!("due: 1.00"),
+    );
 }

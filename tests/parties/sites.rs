@@ -10,6 +10,8 @@ use crate::common::http::Request;
 use crate::common::parties::Parties;
 use crate::common::{Output, eventually};
 
+use phrases::{Says as _, phrase};
+
 #[test]
 fn a_dead_voter_is_reported_without_asking_it_and_its_admin_key_is_named() {
     let mut parties = Parties::start("");
@@ -17,8 +19,10 @@ fn a_dead_voter_is_reported_without_asking_it_and_its_admin_key_is_named() {
     let [coop, factory, grid] = &parties.all;
     eventually("status misses node 3", SOON, || {
         let Output { code, stdout, .. } = coop.run(&["status", "--node", &coop.api]);
-        (code == 3 && stdout.contains("Node 1 can't reach node 3") && stdout.contains(" ms, 3: down"))
-            .then_some(())
+        (code == 3
+            && stdout.says(phrase!("Node 1 can't reach node 3"))
+            && stdout.says(phrase!(" ms, 3: down")))
+        .then_some(())
     });
     let metrics = Request::get(&coop.api, "/metrics")
         .send()
@@ -79,7 +83,7 @@ fn a_backup_is_private_warns_of_revoked_keys_and_is_audited_within_limits() {
     }
     assert!(
         coop.ok(&["recover", "--from", "backup", "--yes"])
-            .contains("revoke them again")
+            .says(phrase!("revoke them again"))
     );
 
     fs::File::options()
@@ -88,5 +92,8 @@ fn a_backup_is_private_warns_of_revoked_keys_and_is_audited_within_limits() {
         .and_then(|file| file.set_len(8 << 30))
         .expect("a sparse file");
     let Output { code, stderr, .. } = coop.run(&["audit", "--from", "backup"]);
-    assert!(code == 2 && stderr.contains("the limit of 256 MB"), "{stderr}");
+    assert!(
+        code == 2 && stderr.says(phrase!("the limit of 256 MB")),
+        "{stderr}"
+    );
 }

@@ -3,6 +3,8 @@
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
 
+use phrases::phrase;
+
 use super::*;
 use crate::common::{Plan, gridseal_in};
 
@@ -24,7 +26,7 @@ fn a_node_that_was_just_cut_off_gives_no_backup() {
     assert_says(
         backup(&cluster, "backup", &["--id", "3"]),
         3,
-        &["no majority", "--allow-stale"],
+        &[phrase!("no majority"), "--allow-stale"],
     );
     assert!(!cluster.path("backup").exists());
 }
@@ -43,7 +45,7 @@ fn gate_a_stopped_cluster_gives_a_complete_backup_only_with_all_its_disks() {
     assert_says(
         backup(&cluster, "behind", &["--id", "3"]),
         3,
-        &["node 3 is behind"],
+        &[phrase!("node 3 is behind")],
     );
     assert_says(
         backup(&cluster, "behind", &["--id", "3", "--allow-stale"]),
@@ -55,14 +57,14 @@ fn gate_a_stopped_cluster_gives_a_complete_backup_only_with_all_its_disks() {
     assert_says(
         backup(&cluster, "unsure", &[]),
         3,
-        &["may lack acknowledged writes"],
+        &[phrase!("may lack acknowledged writes")],
     );
     assert_says(backup(&cluster, "unsure", &["--allow-stale"]), 0, &[STALE]);
     let from = cluster.path("unsure").display().to_string();
     assert_says(
         run(&cluster, &["recover", "--from", &from]),
         2,
-        &["written with --allow-stale"],
+        &[phrase!("written with --allow-stale")],
     );
 }
 
@@ -99,19 +101,23 @@ fn a_backup_needs_the_admin_key_of_its_time_and_the_commands_say_so() {
         "--key",
         &admin,
     ]);
-    assert_stderr_says(output, 0, &["take a new backup"]);
+    assert_stderr_says(output, 0, &[phrase!("take a new backup")]);
     kill_all(&mut cluster);
 
     let recover = || run(&cluster, &["recover", "--from", &monday, "--yes"]);
     fs::rename(&admin, &retired).expect("the old key");
     fs::rename(&next, &admin).expect("the new key");
-    assert_says(recover(), 2, &[&format!("needs the admin key {old}")]);
+    assert_says(recover(), 2, &[phrase!("needs the admin key {old}", old)]);
     fs::rename(&retired, &admin).expect("the old key");
     let replace = format!("access.replaceKey old={old} new={new}");
     assert_stderr_says(recover(), 1, &["revived-keys: ", &replace]);
     let accept = ["--accept=lost-actions", "--accept=revived-keys"];
     let on_purpose = [&["recover", "--from", &monday, "--yes"], &accept[..]].concat();
-    assert_says(run(&cluster, &on_purpose), 0, &["Generation 1", &replace]);
+    assert_says(
+        run(&cluster, &on_purpose),
+        0,
+        &[phrase!("Generation 1"), &replace],
+    );
 }
 
 #[test]
@@ -123,11 +129,14 @@ fn a_restore_on_a_new_machine_takes_the_backups_cluster_file_and_not_the_built_i
     fs::create_dir(new.join("data")).expect("a directory");
     copy(&cluster.path("data/admin.key"), &new.join("data"));
     let recover = |more: &[&str]| gridseal_in(&new, &[&["recover", "--from", "friday"], more].concat());
-    let moved = format!("its node 1 is at {}", cluster.peer(1));
+    let first_peer = cluster.peer(1);
     assert_says(
         recover(&["--yes"]),
         2,
-        &[&moved, "cp friday/cluster.toml cluster.toml"],
+        &[
+            phrase!("its node 1 is at {first_peer}", first_peer),
+            "cp friday/cluster.toml cluster.toml",
+        ],
     );
     assert_eq!(fs::read_dir(new.join("data")).expect("a directory").count(), 1);
 
@@ -135,12 +144,20 @@ fn a_restore_on_a_new_machine_takes_the_backups_cluster_file_and_not_the_built_i
     assert_eq!(saved, fs::read_to_string(cluster.file()).expect("the original"));
     let (two, _) = saved.rsplit_once("[[node]]").expect("three nodes");
     fs::write(new.join("cluster.toml"), two).expect("written");
-    assert_says(recover(&[]), 2, &["has other nodes or addresses", "revoked: 3"]);
+    assert_says(
+        recover(&[]),
+        2,
+        &[phrase!("has other nodes or addresses"), phrase!("revoked: 3")],
+    );
     fs::write(new.join("cluster.toml"), saved).expect("written");
+    let third_peer = cluster.peer(3);
     assert_says(
         recover(&["--yes"]),
         0,
-        &[&format!("node 3 at {}", cluster.peer(3)), "Generation 1"],
+        &[
+            phrase!("node 3 at {third_peer}", third_peer),
+            phrase!("Generation 1"),
+        ],
     );
 }
 
@@ -152,7 +169,7 @@ fn a_backup_leaves_out_a_wrong_cluster_file_and_is_then_restored_like_an_old_one
     assert_says(
         backup(&cluster, "friday", &[]),
         0,
-        &["gets no cluster file", "last 15 minutes"],
+        &[phrase!("gets no cluster file"), phrase!("last 15 minutes")],
     );
     assert!(!cluster.path("friday/cluster.toml").exists());
     kill_all(&mut cluster);
@@ -161,7 +178,7 @@ fn a_backup_leaves_out_a_wrong_cluster_file_and_is_then_restored_like_an_old_one
     let recover = || gridseal_in(&cluster.path(""), &["recover", "--from", "friday", "--yes"]);
     assert_says(recover(), 2, &["development = false", "--cluster"]);
     fs::write(cluster.file(), right).expect("written");
-    assert_says(recover(), 0, &["Generation 1"]);
+    assert_says(recover(), 0, &[phrase!("Generation 1")]);
 }
 
 #[test]
@@ -173,7 +190,7 @@ fn a_backup_leaves_out_a_cluster_file_that_lacks_a_voter() {
     assert_says(
         backup(&cluster, "friday", &[]),
         0,
-        &["gets no cluster file", "the file lacks node 3"],
+        &[phrase!("gets no cluster file"), phrase!("the file lacks node 3")],
     );
     assert!(!cluster.path("friday/cluster.toml").exists());
 }

@@ -1,6 +1,7 @@
 //! Snapshots are certified: a changed one is refused, older clusters get there, and `status` says what a
 //! checkpoint lacks.
 
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 
 use super::{assert_says, assert_stops, kill_all, notices, proof, run, seal, start};
@@ -36,7 +37,7 @@ fn forge(cluster: &Cluster, disk: &str, wh: u64) {
 
 #[test]
 fn a_changed_snapshot_neither_starts_a_node_nor_restores_a_cluster() {
-    const REASON: &str = "its state is not the one that the voters signed";
+    let reason = phrase!("its state is not the one that the voters signed");
     let mut cluster = Plan::nodes(3).start();
     seal(&cluster, &[1, 2, 3], 1, 654_321);
     cluster.drop_log(&[1]);
@@ -47,12 +48,12 @@ fn a_changed_snapshot_neither_starts_a_node_nor_restores_a_cluster() {
     assert_says(
         run(&cluster, &["recover", "--from", &backup, "--yes"]),
         2,
-        &[REASON],
+        &[reason],
     );
     assert!(!cluster.path("data/generation.json").exists());
     forge(&cluster, "data/node-1/disk", 654_321);
     cluster.spawn(1);
-    assert_stops(&mut cluster, 1, REASON);
+    assert_stops(&mut cluster, 1, reason);
 }
 
 #[test]
@@ -74,8 +75,11 @@ fn gate_a_node_that_requires_a_certificate_gets_one_once_rules_4_are_adopted() {
     cluster.spawn(3);
     eventually("node 3 refuses the leader's snapshot", SOON, || {
         let leader = cluster.leader(&[1, 2]);
-        let notice = format!("refused a snapshot from node {leader}: it has no certificate");
-        notices(&cluster, 3).contains(&notice).then_some(())
+        let notice = phrase!(
+            "refused a snapshot from node {leader}: it has no certificate",
+            leader
+        );
+        notices(&cluster, 3).says(notice).then_some(())
     });
     assert_eq!(checkpoints(&cluster, 3)["certified"], Value::Null);
 
@@ -118,11 +122,13 @@ fn status_says_that_a_checkpoint_lacks_an_endorsement() {
     assert_says(
         run(&cluster, &["member", "snapshot", "--id", "1"]),
         3,
-        &["are not endorsed"],
+        &[phrase!("are not endorsed")],
     );
     let status = cluster.cli(&["status"]).stdout;
     assert!(
-        status.contains("the log can't be compacted: the voters {1} are not endorsed"),
+        status.says(phrase!(
+            "the log can't be compacted: the voters {1} are not endorsed"
+        )),
         "{status}"
     );
 
@@ -167,7 +173,7 @@ fn gate_a_cluster_that_grows_from_one_voter_and_shrinks_again_keeps_certifying()
         "--data",
         &cluster.data(),
     ]);
-    assert_says(output, 0, &["endorsed these voters"]);
+    assert_says(output, 0, &[phrase!("endorsed these voters")]);
     let second = seal(&cluster, &[1], 2, 200);
     cluster.drop_log(&[1]);
     cluster.restart(4);

@@ -1,5 +1,7 @@
 //! Nodes that are started from plain copies of their data.
 
+use phrases::{Says as _, phrase};
+
 use super::*;
 use crate::common::Plan;
 
@@ -35,15 +37,19 @@ fn gate_a_restored_copy_is_noticed_by_nodes_listeners_and_verifiers() {
 
     eventually("all nodes warn that a majority was restored", SOON, || {
         all.iter()
-            .all(|node| cluster.log(*node).contains("which starts a new generation"))
+            .all(|node| cluster.log(*node).says(phrase!("which starts a new generation")))
             .then_some(())
     });
-    cluster.status_shows(0, &["node 3 was started from a copy", "recover"]);
-    assert_says(verify(&cluster, &[&kept, &second], &[]), 0, &["all 2 seals"]);
+    cluster.status_shows(0, &[phrase!("node 3 was started from a copy"), "recover"]);
+    assert_says(
+        verify(&cluster, &[&kept, &second], &[]),
+        0,
+        &[phrase!("all 2 seals")],
+    );
     let words = [
-        "CONTRADICTION: line 2 and line 3",
-        "roof for epoch 2",
-        "signed both",
+        phrase!("CONTRADICTION: line 2 and line 3"),
+        phrase!("roof for epoch 2"),
+        phrase!("signed both"),
     ];
     assert_says(verify(&cluster, &[&kept, &first, &second], &[]), 1, &words);
 
@@ -64,7 +70,14 @@ fn the_only_voter_of_a_production_cluster_leads_from_a_copy_once_its_mark_is_del
     copy(&cluster.path("data"), &cluster.path("copy"));
     restore(&cluster, "copy", "data");
     cluster.spawn(1);
-    cluster.status_shows(3, &["stopped for good", "node-1/disk/copy", "gridseal recover"]);
+    cluster.status_shows(
+        3,
+        &[
+            phrase!("stopped for good"),
+            "node-1/disk/copy",
+            "gridseal recover",
+        ],
+    );
 
     remove(&cluster, "data/node-1/disk/copy");
     cluster.wait_ready(1);
@@ -87,14 +100,14 @@ fn one_old_copy_and_a_lagging_node_do_not_outvote_the_newest_entries() {
         let status = cluster.status(3)?;
         (status["majority"] == false).then_some(())
     });
-    assert!(notices(&cluster, 2).contains("doesn't vote"));
+    assert!(notices(&cluster, 2).says(phrase!("doesn't vote")));
     cluster.restart(1);
     cluster.wait_ready(2);
     assert_eq!(proof(&cluster, 2, 2)["seal"], certified["seal"]);
 
     // Having caught up, it counts again.
     eventually("node 2 votes", SOON, || {
-        (!notices(&cluster, 2).contains("doesn't vote")).then_some(())
+        (notices(&cluster, 2).omits(phrase!("doesn't vote"))).then_some(())
     });
     cluster.kill9(1);
     seal(&cluster, &[2, 3], 3, 1);
@@ -154,7 +167,7 @@ fn gate_a_survivor_stops_rather_than_give_up_entries_that_a_restored_majority_ha
     let recover = ["recover", "--from", &survivor, "--yes"];
     assert_stderr_says(run(&cluster, &recover), 1, &["node-2/disk", "0.5 kWh"]);
     let on_purpose = [&recover[..], &["--accept", "lost-actions"]].concat();
-    assert_says(run(&cluster, &on_purpose), 0, &["Generation 1"]);
+    assert_says(run(&cluster, &on_purpose), 0, &[phrase!("Generation 1")]);
     start(&mut cluster, &[1, 2, 3]);
     assert_eq!(proof(&cluster, 3, 2)["seal"], certified["seal"]);
 }

@@ -4,6 +4,8 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, chown};
 use std::process::Command;
 
+use phrases::{Says as _, phrase};
+
 use super::*;
 use crate::common::Plan;
 
@@ -91,7 +93,7 @@ fn what_commands_write_belongs_to_the_directorys_owner() {
     }
     let output = run(&cluster, &["recover", "--yes"]);
     let report = output.text();
-    let has_notice = report.contains(&format!("belong to user {owner}"));
+    let has_notice = report.says(phrase!("belong to user {owner}", owner));
     assert!(output.code == 0 && has_notice == user.is_root(), "{report}");
     assert_eq!(others(), if user.is_root() { "/admin.key\n" } else { "" });
 
@@ -100,7 +102,7 @@ fn what_commands_write_belongs_to_the_directorys_owner() {
     if user.is_root() {
         chown(key, Some(0), None).expect("root may");
         let recovery = run(&cluster, &["recover", "--yes"]);
-        assert_says(recovery, 0, &["peers.key belongs to root"]);
+        assert_says(recovery, 0, &[phrase!("peers.key belongs to root")]);
     } else {
         fs::set_permissions(key, fs::Permissions::from_mode(0o000)).expect("its mode");
         cluster.spawn(1);

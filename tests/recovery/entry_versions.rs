@@ -2,6 +2,7 @@
 //! request back.
 
 use ledger::log::entry::NEWEST;
+use phrases::phrase;
 
 use super::*;
 use crate::common::Plan;
@@ -29,7 +30,7 @@ fn the_first_price_change_after_recoveries_waits_for_no_dead_node() {
     assert_says(
         run(&cluster, &["recover", "--from", &backup, "--yes"]),
         0,
-        &["Generation 1"],
+        &[phrase!("Generation 1")],
     );
     start(&mut cluster, &[1, 2]);
 
@@ -39,7 +40,11 @@ fn the_first_price_change_after_recoveries_waits_for_no_dead_node() {
     cluster.kill9(1);
     cluster.kill9(2);
     remove(&cluster, "data/node-1/disk");
-    assert_says(run(&cluster, &["recover", "--yes"]), 0, &["Generation 2"]);
+    assert_says(
+        run(&cluster, &["recover", "--yes"]),
+        0,
+        &[phrase!("Generation 2")],
+    );
     start(&mut cluster, &[1, 2]);
 
     assert_says(

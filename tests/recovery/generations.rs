@@ -2,6 +2,8 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use phrases::phrase;
+
 use super::*;
 use crate::common::Plan;
 
@@ -10,7 +12,7 @@ const BUSY: &str = "[log]\nsnapshot_after_entries = 20\nkeep_entries = 5\nsegmen
 
 fn backup(cluster: &Cluster, name: &str) -> String {
     let path = cluster.path(name).display().to_string();
-    assert_says(run(cluster, &["backup", &path]), 0, &["no secret keys"]);
+    assert_says(run(cluster, &["backup", &path]), 0, &[phrase!("no secret keys")]);
     path
 }
 
@@ -73,17 +75,17 @@ fn a_backup_under_load_has_all_that_was_acknowledged_and_what_follows_is_abandon
     let old_id = event_id(&cluster, 1);
 
     let recover = ["recover", "--from", &path];
-    assert_says(run(&cluster, &recover), 1, &["the cluster is working"]);
+    assert_says(run(&cluster, &recover), 1, &[phrase!("the cluster is working")]);
     kill_all(&mut cluster);
     let before = files(&cluster.path("data"));
     assert_stderr_says(run(&cluster, &recover), 1, &["lost-actions: ", "node-1/disk"]);
     let recover = [&recover[..], &["--accept", "lost-actions"]].concat();
-    assert_says(run(&cluster, &recover), 2, &["May be lost", "--yes"]);
+    assert_says(run(&cluster, &recover), 2, &[phrase!("May be lost"), "--yes"]);
     assert_eq!(files(&cluster.path("data")), before);
     assert_says(
         run(&cluster, &[&recover[..], &["--yes"]].concat()),
         0,
-        &["Generation 1"],
+        &[phrase!("Generation 1")],
     );
     start(&mut cluster, &all);
 
@@ -95,16 +97,16 @@ fn a_backup_under_load_has_all_that_was_acknowledged_and_what_follows_is_abandon
     let new = seal(&cluster, &all, 13, 500);
     assert!(gets_gap(&cluster, 2, &old_id));
     assert_eq!(cluster.status(3).expect("it runs")["generation"]["number"], 1);
-    assert_says(verify(&cluster, &[&new], &[]), 0, &["generation 1"]);
+    assert_says(verify(&cluster, &[&new], &[]), 0, &[phrase!("generation 1")]);
     assert_says(
         verify(&cluster, &[&kept[0], &proof(&cluster, 3, 12), &new], &[]),
         0,
-        &["all 3 seals"],
+        &[phrase!("all 3 seals")],
     );
     assert_says(
         verify(&cluster, &[&lost, &new], &[]),
         1,
-        &["ABANDONED: the seal in line 1"],
+        &[phrase!("ABANDONED: the seal in line 1")],
     );
     let mut forged = new.clone();
     forged["generation"]["lineage"][0]["block"] = json!(1);
@@ -115,14 +117,14 @@ fn a_backup_under_load_has_all_that_was_acknowledged_and_what_follows_is_abandon
     assert_says(
         run(&cluster, &[&recover[..], &["--yes"]].concat()),
         0,
-        &["from before generation 1"],
+        &[phrase!("from before generation 1")],
     );
     start(&mut cluster, &all);
     let sibling = seal(&cluster, &all, 14, 1);
     assert_says(
         verify(&cluster, &[&new, &sibling], &[]),
         1,
-        &["CONTRADICTION", "two different recoveries"],
+        &["CONTRADICTION", phrase!("two different recoveries")],
     );
 }
 
@@ -141,7 +143,7 @@ fn with_tls_empty_disks_accept_the_keys_of_the_recovery_and_the_old_generation_s
     assert_says(
         run(&cluster, &["recover", "--id", "1", "--yes"]),
         0,
-        &["Generation 1"],
+        &[phrase!("Generation 1")],
     );
     start(&mut cluster, &[1, 2]);
     seal(&cluster, &[1, 2], 2, 7);
@@ -150,7 +152,7 @@ fn with_tls_empty_disks_accept_the_keys_of_the_recovery_and_the_old_generation_s
     std::fs::remove_file(cluster.path("machine-3/node-3/disk/location")).expect("the stamp");
     let old = cluster.path("machine-3").display().to_string();
     let output = cluster.cli(&["node", "--id", "3", "--data", &old]);
-    assert_stderr_says(output, 4, &["the cluster was recovered"]);
+    assert_stderr_says(output, 4, &[phrase!("the cluster was recovered")]);
 }
 
 #[test]
@@ -162,7 +164,7 @@ fn a_node_of_the_old_generation_cannot_rejoin() {
     assert_says(
         run(&cluster, &["recover", "--id", "1", "--yes"]),
         0,
-        &["Generation 1"],
+        &[phrase!("Generation 1")],
     );
     start(&mut cluster, &[1, 2]);
 
@@ -171,11 +173,15 @@ fn a_node_of_the_old_generation_cannot_rejoin() {
     std::fs::remove_file(cluster.path("machine-3/node-3/disk/location")).expect("the stamp");
     let old = cluster.path("machine-3").display().to_string();
     let output = cluster.cli(&["node", "--id", "3", "--data", &old]);
-    assert_stderr_says(output, 4, &["the cluster was recovered", "generation.json"]);
+    assert_stderr_says(
+        output,
+        4,
+        &[phrase!("the cluster was recovered"), "generation.json"],
+    );
     // It has generation.json, and still its old disk.
     copy(&cluster.path("data/generation.json"), &cluster.path("machine-3"));
     let output = cluster.cli(&["node", "--id", "3", "--data", &old]);
-    assert_stderr_says(output, 2, &["belongs to generation 0", "mv "]);
+    assert_stderr_says(output, 2, &[phrase!("belongs to generation 0"), phrase!("mv ")]);
 
     cluster.restart(3);
     seal(&cluster, &[3, 1, 2], 2, 7);
@@ -208,7 +214,7 @@ fn the_last_survivor_keeps_every_acknowledged_write_and_gets_new_peers() {
     assert_says(
         run(&cluster, &["recover", "--nodes", &list, "--yes"]),
         0,
-        &["a new key", &removed],
+        &[phrase!("a new key"), &removed],
     );
     start(&mut cluster, &nodes);
     cluster
@@ -220,14 +226,14 @@ fn the_last_survivor_keeps_every_acknowledged_write_and_gets_new_peers() {
     assert_says(
         verify(&cluster, &[&before, &after], &[]),
         0,
-        &["traced to your genesis"],
+        &[phrase!("traced to your genesis")],
     );
     // Earlier releases send no links.
     after.as_object_mut().expect("a proof").remove("links");
     assert_says(
         verify(&cluster, &[&before, &after], &[]),
         1,
-        &["line 2", "not on your list"],
+        &[phrase!("line 2"), phrase!("not on your list")],
     );
     let keys = cluster.path("keys.json");
     std::fs::write(&keys, cluster.ok(4, "cluster.voters", &json!({})).to_string()).expect("the file");
@@ -236,7 +242,7 @@ fn the_last_survivor_keeps_every_acknowledged_write_and_gets_new_peers() {
         &[&before, &after],
         &["--keys", &keys.display().to_string()],
     );
-    assert_says(both, 0, &["all 2 seals"]);
+    assert_says(both, 0, &[phrase!("all 2 seals")]);
 }
 
 #[test]
@@ -262,26 +268,38 @@ fn mistakes_with_backups_are_refused_and_change_nothing() {
     assert_says(
         run(&cluster, &["backup", &unused]),
         2,
-        &["has no data of any node"],
+        &[phrase!("has no data of any node")],
     );
     cluster.restart(1);
     seal(&cluster, &[1], 1, 7);
     let path = backup(&cluster, "backup");
-    assert_says(run(&cluster, &["backup", &path]), 2, &["never overwrites"]);
-    assert_says(run(&cluster, &["backup", &unused, "--id", "2"]), 2, &["node 2"]);
+    assert_says(
+        run(&cluster, &["backup", &path]),
+        2,
+        &[phrase!("never overwrites")],
+    );
+    assert_says(
+        run(&cluster, &["backup", &unused, "--id", "2"]),
+        2,
+        &[phrase!("node 2")],
+    );
     cluster.kill9(1);
     let output = cluster.cli(&["up", "--no-demo", "--data", &path]);
-    assert_stderr_says(output, 2, &["this is a backup", "recover --from"]);
+    assert_stderr_says(output, 2, &[phrase!("this is a backup"), "recover --from"]);
 
     let before = files(&cluster.path("data"));
     let recover =
         |from: &str, more: &[&str]| run(&cluster, &[&["recover", "--yes", "--from", from], more].concat());
     assert_says(recover(&unused, &[]), 2, &["unused"]);
-    assert_says(recover(&path, &["--nodes", "1,7"]), 2, &["no node 7"]);
+    assert_says(recover(&path, &["--nodes", "1,7"]), 2, &[phrase!("no node 7")]);
     let other = Plan::nodes(1).start();
-    assert_says(recover(&backup(&other, "backup"), &[]), 2, &["another cluster"]);
+    assert_says(
+        recover(&backup(&other, "backup"), &[]),
+        2,
+        &[phrase!("another cluster")],
+    );
     let output = cluster.cli(&["recover", "--yes", "--from", &path, "--data", &unused]);
-    assert_stderr_says(output, 2, &["admin.key", "no secret keys"]);
+    assert_stderr_says(output, 2, &["admin.key", phrase!("no secret keys")]);
 
     let segment = files(&cluster.path("backup/log")).pop().expect("a segment");
     let whole = std::fs::read(&segment).expect("the segment");

@@ -4,6 +4,8 @@ use std::fs;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Command, Stdio};
 
+use phrases::{Says as _, phrase};
+
 use super::requests::{RESTORE_SIGNED, sign_new_request, stopped_with_backup};
 use super::*;
 use crate::common::{Plan, binary, gridseal_in};
@@ -72,7 +74,7 @@ fn external_a_recovery_that_is_killed_at_any_rename_keeps_every_seal_when_repeat
     let recover = ["recover", "--id", "1", "--yes"];
     let mut nth = 1;
     while is_killed_at(RENAMES, nth, &cluster.path(""), &recover) {
-        assert_says(run_here(&cluster, &recover), 0, &["Generation 1"]);
+        assert_says(run_here(&cluster, &recover), 0, &[phrase!("Generation 1")]);
         assert_no_drafts(&cluster.path("data/node-1/disk"));
         assert_serves(&mut cluster, &proofs);
         restore(&cluster, "saved", "data");
@@ -94,7 +96,7 @@ fn external_nothing_else_uses_the_disk_of_an_interrupted_recovery() {
         assert_says(
             run_here(&cluster, &["node"]),
             2,
-            &["Finish it with `gridseal recover`"],
+            &[phrase!("Finish it with `gridseal recover`")],
         );
         if was_split || disk.join("log").exists() {
             continue;
@@ -102,10 +104,14 @@ fn external_nothing_else_uses_the_disk_of_an_interrupted_recovery() {
         was_split = true;
         for other in [["--from", "early"], ["--nodes", "1,2"], ["--id", "2"]] {
             let arguments = ["recover", "--yes", other[0], other[1]];
-            assert_says(run_here(&cluster, &arguments), 2, &["these options don't match"]);
+            assert_says(
+                run_here(&cluster, &arguments),
+                2,
+                &[phrase!("these options don't match")],
+            );
         }
         let elsewhere = ["recover", "--yes", "--from", "data/node-1", "--data", "saved"];
-        assert_says(run_here(&cluster, &elsewhere), 2, &["has moved its log"]);
+        assert_says(run_here(&cluster, &elsewhere), 2, &[phrase!("has moved its log")]);
     }
     assert!(was_split);
     assert_serves(&mut cluster, &proofs);
@@ -123,7 +129,7 @@ fn external_a_signed_request_counts_until_its_recovery_is_finished() {
             assert!(nth > 3, "only {nth} renames");
             break;
         }
-        assert!(coop.ok(&RESTORE_SIGNED).contains("Generation 1"));
+        assert!(coop.ok(&RESTORE_SIGNED).says(phrase!("Generation 1")));
         let report = coop.ok(&["audit", "--from", "data", "--json"]);
         assert_eq!(
             serde_json::from_str::<Value>(&report).expect("JSON")["recoveries"],
@@ -141,8 +147,8 @@ fn external_a_killed_backup_is_whole_or_refused() {
     let assert_whole_or_refused = |directory: &Path| {
         let plan = run_here(&cluster, &["recover", "--from", &directory.to_string_lossy()]).text();
         let is_whole = directory.join("backup.json").exists();
-        assert_eq!(plan.contains("Kept:"), is_whole, "{directory:?}: {plan}");
-        assert_eq!(plan.contains("epoch with values is 2"), is_whole, "{plan}");
+        assert_eq!(plan.says(phrase!("Kept:")), is_whole, "{directory:?}: {plan}");
+        assert_eq!(plan.says(phrase!("epoch with values is 2")), is_whole, "{plan}");
     };
 
     // A sync follows each step.
@@ -156,7 +162,7 @@ fn external_a_killed_backup_is_whole_or_refused() {
             assert_whole_or_refused(&target.join("backup.partial"));
 
             if target.join("backup.incomplete").exists() {
-                assert_says(run_here(&cluster, &backup), 2, &["interrupted backup"]);
+                assert_says(run_here(&cluster, &backup), 2, &[phrase!("interrupted backup")]);
             } else if !target.join("backup.json").exists() {
                 assert_says(run_here(&cluster, &backup), 0, &[]);
             }

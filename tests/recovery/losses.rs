@@ -1,5 +1,7 @@
 //! A recovery stops at actions and revocations that it can see and would give up, and at nothing else.
 
+use phrases::phrase;
+
 use super::*;
 use crate::common::{Plan, gridseal_in};
 
@@ -27,7 +29,11 @@ fn later_actions_stop_a_recovery_but_later_elections_and_snapshots_do_not() {
     cluster.drop_log(&[1]);
     cluster.kill9(1);
     let unconfirmed = run_here(&cluster, "recover --from monday");
-    assert_says(unconfirmed, 2, &["Keys that will be valid", "with --yes"]);
+    assert_says(
+        unconfirmed,
+        2,
+        &[phrase!("Keys that will be valid"), phrase!("with --yes")],
+    );
 
     cluster.restart(1);
     assert_says(
@@ -37,8 +43,8 @@ fn later_actions_stop_a_recovery_but_later_elections_and_snapshots_do_not() {
     );
     cluster.kill9(1);
     let words = [
-        "1 action in data/node-1/disk",
-        "Book 1.5 kWh drawn by shop at 2024-06-01 12:15",
+        phrase!("1 action in data/node-1/disk"),
+        phrase!("Book 1.5 kWh drawn by shop at 2024-06-01 12:15"),
     ];
     assert_stderr_says(run_here(&cluster, RESTORE), 1, &words);
 
@@ -48,14 +54,14 @@ fn later_actions_stop_a_recovery_but_later_elections_and_snapshots_do_not() {
     cluster.kill9(1);
     let refusal = run_here(&cluster, RESTORE);
     let remedies = printed_commands(&refusal);
-    assert_stderr_says(refusal, 1, &["can't be listed", "--accept lost-actions"]);
+    assert_stderr_says(refusal, 1, &[phrase!("can't be listed"), "--accept lost-actions"]);
     assert!(!cluster.path("data/generation.json").exists());
 
     assert_eq!(remedies, ["recover --from data/node-1/disk"]);
     assert_says(
         run_here(&cluster, &format!("{} --yes", remedies[0])),
         0,
-        &["Generation 1"],
+        &[phrase!("Generation 1")],
     );
 }
 
@@ -79,7 +85,10 @@ fn a_kept_log_lists_the_actions_that_a_snapshot_covers() {
     cluster.drop_log(&[1]);
     cluster.kill9(1);
 
-    let words = ["1 action in data/node-1/disk. Entry", "Book 2 kWh drawn by shop"];
+    let words = [
+        phrase!("1 action in data/node-1/disk. Entry"),
+        phrase!("Book 2 kWh drawn by shop"),
+    ];
     assert_stderr_says(run_here(&cluster, RESTORE), 1, &words);
 }
 
@@ -99,7 +108,14 @@ fn a_running_node_with_more_is_a_cause_and_the_silent_voters_are_named() {
     copy(&cluster.path("data/admin.key"), &new.join("data"));
     copy(&cluster.path("cluster.toml"), &new);
     let output = gridseal_in(&new, &Vec::from_iter(RESTORE.split(' ')));
-    assert_says(output, 1, &["the running node 3", "of theirs: nodes 1 and 2."]);
+    assert_says(
+        output,
+        1,
+        &[
+            phrase!("the running node 3"),
+            phrase!("of theirs: nodes 1 and 2."),
+        ],
+    );
 }
 
 #[test]
@@ -131,7 +147,7 @@ fn revocations_are_a_cause_of_their_own_whose_commands_repeat_them() {
     assert_says(
         run_here(&cluster, &format!("{go_back} --accept revived-keys")),
         0,
-        &["Generation 1"],
+        &[phrase!("Generation 1")],
     );
 
     cluster.restart(1);

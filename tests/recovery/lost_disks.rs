@@ -1,5 +1,7 @@
 //! A cluster is bootstrapped only once, and a node that has lost its files refuses to continue.
 
+use phrases::phrase;
+
 use super::*;
 use crate::common::Plan;
 
@@ -13,7 +15,7 @@ fn a_majority_with_empty_disks_does_not_found_the_cluster_again() {
         cluster.spawn(node);
     }
     for node in [2, 3] {
-        assert_stops(&mut cluster, node, "has run before");
+        assert_stops(&mut cluster, node, phrase!("has run before"));
         assert!(cluster.log(node).contains("gridseal recover"));
     }
 
@@ -25,9 +27,13 @@ fn a_majority_with_empty_disks_does_not_found_the_cluster_again() {
         cluster.spawn(node);
     }
     for node in [2, 3] {
-        assert_stops(&mut cluster, node, "with another disk");
+        assert_stops(&mut cluster, node, phrase!("with another disk"));
     }
-    assert_says(run(&cluster, &["recover", "--yes"]), 2, &["node 1 is running"]);
+    assert_says(
+        run(&cluster, &["recover", "--yes"]),
+        2,
+        &[phrase!("node 1 is running")],
+    );
     cluster.kill9(1);
     cluster.spawn(2);
     assert_eq!(cluster.wait_exit(2).code(), Some(2));
@@ -35,7 +41,7 @@ fn a_majority_with_empty_disks_does_not_found_the_cluster_again() {
     assert_says(
         run(&cluster, &["recover", "--yes"]),
         0,
-        &["node-1/disk", "Generation 1"],
+        &["node-1/disk", phrase!("Generation 1")],
     );
     start(&mut cluster, &[1, 2, 3]);
     assert_eq!(proof(&cluster, 3, 1)["seal"], before["seal"]);
@@ -43,7 +49,7 @@ fn a_majority_with_empty_disks_does_not_found_the_cluster_again() {
     assert_says(
         verify(&cluster, &[&before, &proof(&cluster, 2, 1), &after], &[]),
         0,
-        &["all 3 seals"],
+        &[phrase!("all 3 seals")],
     );
 }
 
@@ -55,7 +61,7 @@ fn a_disk_that_was_only_not_mounted_works_once_it_is_back() {
     let (disk, elsewhere) = (cluster.path("data/node-1/disk"), cluster.path("elsewhere"));
     std::fs::rename(&disk, &elsewhere).expect("rename");
     cluster.spawn(1);
-    assert_stops(&mut cluster, 1, "put it back");
+    assert_stops(&mut cluster, 1, phrase!("put it back"));
     std::fs::rename(&elsewhere, &disk).expect("nothing was created in its place");
     cluster.restart(1);
     assert_eq!(proof(&cluster, 1, 1), before);
@@ -111,7 +117,7 @@ fn keys_that_have_run_found_a_cluster_again_only_on_purpose() {
     }
     assert!(!cluster.path("data/node-1/disk").exists());
     let on_purpose = [&up[..], &["--accept", "new-cluster"]].concat();
-    assert_says(run(&cluster, &on_purpose), 0, &["1 nodes are ready"]);
+    assert_says(run(&cluster, &on_purpose), 0, &[phrase!("1 nodes are ready")]);
 }
 
 #[test]

@@ -20,6 +20,7 @@ use std::path::Path;
 
 use crate::common::cluster::SOON;
 use crate::common::{Cluster, Output, copy, eventually, gridseal};
+use phrases::Says as _;
 use serde_json::{Value, json};
 
 /// Books a value for the meter `roof`, seals its epoch, and returns the proof once it has its signatures.
@@ -59,7 +60,7 @@ fn assert_says(output: Output, expected_code: i32, words: &[&str]) {
     let code = output.code;
     let text = output.text();
     assert!(
-        code == expected_code && words.iter().all(|words| text.contains(words)),
+        code == expected_code && words.iter().all(|words| text.says(words)),
         "expected exit code {expected_code} and {words:?}, got {code}:\n{text}"
     );
 }
@@ -89,7 +90,7 @@ fn assert_stops(cluster: &mut Cluster, node: u64, words: &str) {
     let status = cluster.wait_exit(node);
     let log = cluster.log(node);
     assert!(
-        !status.success() && log.contains(words),
+        !status.success() && log.says(words),
         "node {node}: {status}\n{log}"
     );
 }

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use phrases::phrase;
+
 use super::*;
 use crate::common::parties::{Parties, Party};
 
@@ -44,7 +46,7 @@ fn assert_used(party: &Party, arguments: &[&str]) {
     };
     let before = state();
     let output = party.run(arguments);
-    assert_stderr_says(output, 1, &["carried out already"]);
+    assert_stderr_says(output, 1, &[phrase!("carried out already")]);
     assert_eq!(state(), before);
 }
 

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use local_cluster::{NodeAddresses, cluster_file, free_address};
+use phrases::{Says as _, phrase};
 
 use super::*;
 use crate::common::parties::Party;
@@ -201,7 +202,7 @@ impl Site {
         eventually("node 2 responds", SOON, || {
             run_line(self.node(2), "status")
                 .stdout
-                .contains("Note: node 2")
+                .says(phrase!("Note: node 2"))
                 .then_some(())
         });
         let status = run_line(self.node(2), "status");
@@ -270,7 +271,7 @@ impl Site {
         )
         .expect("written");
         let verdict = run_line(host, "verify proofs.ndjson --genesis data/genesis.json");
-        assert_says(verdict, 0, &["all 3 seals"]);
+        assert_says(verdict, 0, &[phrase!("all 3 seals")]);
     }
 }
 

@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::{chaos, folder_with, report, simulator};
@@ -73,7 +74,7 @@ fn check_day(day: &str, hours: &[i64]) {
     let amount = format!(" {}.{:06}", due / 1_000_000, due % 1_000_000);
     assert!(
         bill.lines()
-            .any(|line| line.starts_with("saw ") && line.contains(&amount)),
+            .any(|line| line.says_first(phrase!("saw ")) && line.contains(&amount)),
         "{amount}: {bill}"
     );
 

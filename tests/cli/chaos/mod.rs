@@ -9,6 +9,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -90,7 +91,7 @@ fn gate_the_example_gives_the_simulators_bills_on_real_processes() {
     }
 
     let page = std::fs::read_to_string(folder.path().join("run.html")).expect("the page");
-    assert!(page.contains("PPA energy sealed on each node") && page.contains("n1: cut off, "));
+    assert!(page.says(phrase!("PPA energy sealed on each node")) && page.says(phrase!("n1: cut off, ")));
 }
 
 #[test]
@@ -124,8 +125,8 @@ fn a_wrong_amount_fails_on_a_real_process_and_leaves_the_history() {
 #[test]
 fn what_is_only_simulated_is_neither_met_nor_failed() {
     for (counter, code, tally) in [
-        ("operations", 0, "PASSED: 2 of 2 "),
-        ("opertions", 1, "FAILED: 1 of 2 "),
+        ("operations", 0, phrase!("PASSED: 2 of 2 ")),
+        ("opertions", 1, phrase!("FAILED: 1 of 2 ")),
     ] {
         let folder = folder_with(&format!(
             "title = 't'\nnodes = 1\nduration = '2s'\nthorough = true\nmeter = [{{ name = 'pv', node = 1, wh = -500 }}]
@@ -134,9 +135,11 @@ fn what_is_only_simulated_is_neither_met_nor_failed() {
         let result = chaos(folder.path(), "s.toml", code);
 
         let verdict = result["verdict"].as_str().expect("a line");
-        assert!(verdict.starts_with(tally), "{verdict}");
+        assert!(verdict.says_first(tally), "{verdict}");
         assert!(
-            verdict.ends_with("only simulated: `thorough` and `at most 0 of a leader elected`"),
+            verdict.says_last(phrase!(
+                "only simulated: `thorough` and `at most 0 of a leader elected`"
+            )),
             "{verdict}"
         );
         assert_eq!(result["expectations"][1]["status"], "only simulated");
@@ -156,11 +159,11 @@ fn all_missing_tools_are_named_before_a_node_starts() {
     let errors = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{errors}");
     for needed in [
-        "`slow-disk` needs the program strace, and on some systems root: can't start strace",
-        "`clock-jump` needs the program faketime",
-        "`power-cut` needs root",
+        phrase!("`slow-disk` needs the program strace, and on some systems root: can't start strace"),
+        phrase!("`clock-jump` needs the program faketime"),
+        phrase!("`power-cut` needs root"),
     ] {
-        assert!(errors.contains(needed), "{errors}");
+        assert!(errors.says(needed), "{errors}");
     }
     assert_eq!(
         folder.path().join("data").read_dir().expect("the folder").count(),

@@ -4,6 +4,7 @@ use std::io::{BufRead as _, BufReader};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Stdio};
 
+use phrases::{Says as _, phrase};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 
@@ -15,7 +16,7 @@ fn pauses(report: &Value) -> Vec<&str> {
     fault_log
         .iter()
         .filter_map(|line| line[1].as_str())
-        .filter(|line| line.contains("pauses"))
+        .filter(|line| line.says(phrase!("pauses")))
         .collect()
 }
 
@@ -91,7 +92,7 @@ fn root_ctrl_c_leaves_no_process_mount_or_namespace() {
     };
 
     let mut lines = BufReader::new(run.stdout.take().expect("a pipe")).lines();
-    assert!(lines.any(|line| line.expect("text").contains("sync of")));
+    assert!(lines.any(|line| line.expect("text").says(phrase!("sync of"))));
     let before = traces();
 
     kill_process_group(Pid::from_child(&run), Signal::INT).expect("a signal");

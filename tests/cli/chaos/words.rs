@@ -3,6 +3,7 @@
 
 use std::process::Command;
 
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -62,7 +63,7 @@ fn root_a_failed_sync_stops_its_node() {
 
     let fault_log = result["report"]["story"].to_string();
     assert!(
-        fault_log.contains("n2 stopped after a failed sync"),
+        fault_log.says(phrase!("n2 stopped after a failed sync")),
         "{fault_log}"
     );
 }
@@ -137,11 +138,11 @@ fn root_a_process_that_ignores_a_failed_sync_or_exits_without_one_is_reported() 
     for (script, expected) in [
         (
             "while sleep 0.1; do sync s.toml; done",
-            "n2 keeps running after a failed sync",
+            phrase!("n2 keeps running after a failed sync"),
         ),
         (
             "until [ -e data/node-2.strace ]; do sleep 0.1; done; exit 3",
-            "n2 exited unexpectedly",
+            phrase!("n2 exited unexpectedly"),
         ),
     ] {
         let folder = trade("fault = [{ at = '1s', do = 'fail-sync', node = 2 }]");
@@ -150,7 +151,7 @@ fn root_a_process_that_ignores_a_failed_sync_or_exits_without_one_is_reported() 
 
         let violation = &result["report"]["violations"][0];
         assert_eq!(violation["checker"], "fail-stop");
-        assert!(violation["what"].to_string().contains(expected), "{violation}");
+        assert!(violation["what"].to_string().says(expected), "{violation}");
     }
 }
 
@@ -171,6 +172,9 @@ fn root_a_disk_that_stays_shut_down_is_no_fault_of_its_node() {
     let output = output.expect("the simulator starts");
     let errors = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{errors}");
-    assert!(errors.contains("can't bring the disk of n2 back"), "{errors}");
+    assert!(
+        errors.says(phrase!("can't bring the disk of n2 back")),
+        "{errors}"
+    );
     assert!(unmounted.expect("umount starts").success());
 }

@@ -2,6 +2,7 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 
+use phrases::phrase;
 use serde_json::{Value, json};
 
 use super::{Fixture, bill_command, days, invoice};
@@ -67,9 +68,11 @@ fn a_draft_is_not_valid_and_an_accepted_gap_is_named_without_other_buyers() {
             json!(["missing-values"])
         );
         let verify = format!("verify sent/jan.proof.json sent/{number}.html --genesis data/genesis.json");
-        let gap =
-            format!("ACCEPTED by the seller (missing-values), for 1 to 31 January 2021: values of {meter}");
-        fixture.says(&verify, 0, &gap);
+        let gap = phrase!(
+            "ACCEPTED by the seller (missing-values), for 1 to 31 January 2021: values of {meter}",
+            meter
+        );
+        fixture.says(&verify, 0, gap);
     }
     assert!(!fixture.read("sent/1.html").contains("ben&"));
 }

@@ -8,6 +8,8 @@ use server::bill::Proof;
 use super::{Fixture, bill_command, days, invoice, preview};
 use crate::cli::bill_chain::remedy;
 
+use phrases::{Says as _, phrase};
+
 #[test]
 fn no_number_and_no_epoch_is_used_twice_but_a_command_can_be_repeated() {
     let fixture = Fixture::with_months(1);
@@ -33,26 +35,30 @@ fn no_number_and_no_epoch_is_used_twice_but_a_command_can_be_repeated() {
     fixture.says(
         &same_number,
         1,
-        "sent/1.html (number N1, to ann) is another invoice",
+        phrase!("sent/1.html (number N1, to ann) is another invoice"),
     );
     fixture.says(
         &invoice("jan", "ann", 2),
         1,
-        "If it was sent, nothing more is due",
+        phrase!("If it was sent, nothing more is due"),
     );
     fixture.says(
         &format!("{} --amend", invoice("jan", "ann", 2)),
         1,
-        "no difference",
+        phrase!("no difference"),
     );
-    fixture.says(&format!("{} --amend", invoice("jan", "ben", 2)), 1, "no page");
+    fixture.says(
+        &format!("{} --amend", invoice("jan", "ben", 2)),
+        1,
+        phrase!("no page"),
+    );
     fixture.says(&preview("jan", "ann", 2), 0, "\"draft\": true");
     fixture.says(
         "bill roof --from 2021-01-01 --to 2021-01-09 --wait --since none --out sent/part",
         0,
         "",
     );
-    fixture.says(&invoice("part", "ann", 2), 1, "overlaps");
+    fixture.says(&invoice("part", "ann", 2), 1, phrase!("overlaps"));
     assert!(!fixture.cluster.path("sent/2.html").exists());
     fixture.remove("sent/part.proof.json");
 
@@ -78,24 +84,28 @@ fn a_replaced_proof_is_amended_period_by_period() {
     fixture.correct("ann", 1, 90_000);
     fixture.correct("ann", 2, 80_000);
     fixture.correct("ben", 2, 0);
-    fixture.says(&bill_command(2, "feb"), 2, "If you sent that bill");
+    fixture.says(&bill_command(2, "feb"), 2, phrase!("If you sent that bill"));
     fixture.quietly(&format!("{} --force", bill_command(2, "feb")));
 
     fixture.says(
         &invoice("feb", "ann", 12),
         2,
-        "--number and --out, and add --amend",
+        phrase!("--number and --out, and add --amend"),
     );
-    fixture.says(&invoice("feb", "ann", 1), 1, "If it was sent, add --amend");
+    fixture.says(
+        &invoice("feb", "ann", 1),
+        1,
+        phrase!("If it was sent, add --amend"),
+    );
     let amend = |buyer, number| format!("{} --amend", invoice("feb", buyer, number));
     let said = fixture.says(&amend("ann", 1), 0, "\"net\": \"-20.00\"");
     assert!(
-        said.contains("corrects only one period") && said.contains("from it too: ben"),
+        said.says(phrase!("corrects only one period")) && said.says(phrase!("from it too: ben")),
         "{said}"
     );
     assert_eq!(fixture.quietly(&amend("ann", 2))["net"], "-10.00");
     assert_eq!(fixture.quietly(&amend("ann", 1))["net"], "-20.00");
-    fixture.says(&amend("ann", 3), 1, "no difference");
+    fixture.says(&amend("ann", 3), 1, phrase!("no difference"));
 
     // The proof no longer has this buyer.
     for _ in 0..2 {
@@ -105,7 +115,7 @@ fn a_replaced_proof_is_amended_period_by_period() {
     fixture.says(
         "verify own.proof.json sent/3.html --genesis data/genesis.json",
         0,
-        "agrees",
+        phrase!("agrees"),
     );
 }
 
@@ -121,7 +131,7 @@ fn a_draft_is_never_invoiced_and_never_counts_as_sent() {
             "DRAFT",
         );
     }
-    fixture.says(&invoice("first", "ann", 1), 1, "is a draft");
+    fixture.says(&invoice("first", "ann", 1), 1, phrase!("is a draft"));
 
     fixture.seal(day..day + 1);
     fixture.quietly(&bill_command(1, "jan"));
@@ -137,7 +147,11 @@ fn an_earlier_releases_unfinished_proof_stops_the_bill_and_its_invoice() {
     let mut unmarked = Proof::parse(&fixture.read("sent/old.proof.json")).expect("a proof");
     unmarked.set_draft(false);
     fs::write(fixture.cluster.path("sent/old.proof.json"), unmarked.to_json()).expect("a file");
-    fixture.says(&invoice("old", "ann", 1), 1, "the same --out and --force");
+    fixture.says(
+        &invoice("old", "ann", 1),
+        1,
+        phrase!("the same --out and --force"),
+    );
 
     fixture.seal(day..day + 1);
     let again = format!("{} --since sent", bill_command(1, "jan"));
@@ -148,7 +162,7 @@ fn an_earlier_releases_unfinished_proof_stops_the_bill_and_its_invoice() {
         &["unknown-vat-rate", "unfinished-proof"],
     );
     assert_eq!(causes[1]["proof"], "sent/old.proof.json");
-    fixture.says(&invoice("jan", "ben", 2), 1, "delete that draft");
+    fixture.says(&invoice("jan", "ben", 2), 1, phrase!("delete that draft"));
 
     fixture.remove("sent/old.proof.json");
     fixture.quietly(&format!("{} --force", bill_command(1, "jan")));
@@ -174,7 +188,7 @@ fn a_missing_invoice_stops_the_buyers_next_one() {
 
     fixture.quietly(&invoice("jan", "ann", 3));
     fixture.quietly(&invoice("feb", "ann", 2));
-    assert!(fixture.read("sent/2.html").contains("amends invoice N3"));
+    assert!(fixture.read("sent/2.html").says(phrase!("amends invoice N3")));
 }
 
 #[test]
@@ -192,7 +206,7 @@ fn no_invoice_is_missed_from_before_the_folders_first_page() {
     assert!(
         fixture
             .read("sent/1.html")
-            .contains("ACCEPTED by the seller: unknown-vat-rate")
+            .says(phrase!("ACCEPTED by the seller: unknown-vat-rate"))
     );
     fixture.quietly(&invoice("feb", "ben", 2));
 
@@ -216,11 +230,11 @@ fn a_correction_has_the_vat_of_its_first_invoice() {
     let page = fixture.read("sent/2.html");
     for words in [
         "invoice/2",
-        "<p>Reduced rate.",
-        "amends invoice N1",
-        "For the correction: Standard rate.",
+        phrase!("<p>Reduced rate."),
+        phrase!("amends invoice N1"),
+        phrase!("For the correction: Standard rate."),
     ] {
-        assert!(page.contains(words), "{words}: {page}");
+        assert!(page.says(words), "{words}: {page}");
     }
 
     // February's correction inherits only February's own note, and one rate needs only the first format.
@@ -229,11 +243,19 @@ fn a_correction_has_the_vat_of_its_first_invoice() {
     fixture.quietly(&format!("{} --since sent", bill_command(2, "again")));
     assert_eq!(fixture.quietly(&invoice("again", "ann", 3))["total"], "-10.70");
     let page = fixture.read("sent/3.html");
-    for words in ["invoice/1", "<p>Reduced rate.", "amends invoice N2"] {
-        assert!(page.contains(words), "{words}: {page}");
+    for words in [
+        "invoice/1",
+        phrase!("<p>Reduced rate."),
+        phrase!("amends invoice N2"),
+    ] {
+        assert!(page.says(words), "{words}: {page}");
     }
-    for words in ["New rate.", "Standard rate.", "amends invoice N1"] {
-        assert!(!page.contains(words), "{words}: {page}");
+    for words in [
+        phrase!("New rate."),
+        "Standard rate.",
+        phrase!("amends invoice N1"),
+    ] {
+        assert!(page.omits(words), "{words}: {page}");
     }
 }
 
@@ -299,15 +321,19 @@ fn a_changed_letterhead_is_named_beside_a_page_of_the_same_period() {
     fixture.quietly(&invoice("jan", "ann", 1));
 
     for (old, new, difference) in [
-        ("'10.00'", "'1.00'", "the monthly fee 10.00 instead of 1.00"),
-        ("19 %", "7 %", "the VAT rate 19 % instead of 7 %"),
-        ("Mill Road", "Mill Lane", "instead of \"Ann, Mill Lane\""),
+        (
+            "'10.00'",
+            "'1.00'",
+            phrase!("the monthly fee 10.00 instead of 1.00"),
+        ),
+        ("19 %", "7 %", phrase!("the VAT rate 19 % instead of 7 %")),
+        ("Mill Road", "Mill Lane", phrase!("instead of \"Ann, Mill Lane\"")),
     ] {
         fixture.edit_letterhead(old, new);
         for option in ["", " --amend"] {
             let said = fixture.says(&(invoice("jan", "ann", 2) + option), 1, difference);
             assert!(
-                said.contains("credit note") && !said.contains("nothing more"),
+                said.says(phrase!("credit note")) && said.omits(phrase!("nothing more")),
                 "{said}"
             );
         }
@@ -337,5 +363,5 @@ fn the_inherited_rate_of_an_idle_months_page_is_no_change_of_the_letterhead() {
     fixture.correct("ben", 1, 60_000);
     fixture.quietly(&bill_command(2, "feb"));
     assert_eq!(fixture.quietly(&invoice("feb", "ben", 2))["total"], "11.90");
-    fixture.says(&invoice("feb", "ben", 3), 1, "nothing more is due");
+    fixture.says(&invoice("feb", "ben", 3), 1, phrase!("nothing more is due"));
 }

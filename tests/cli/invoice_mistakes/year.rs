@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
+use phrases::{Says as _, phrase};
 use rand_xoshiro::Xoshiro256PlusPlus;
 use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 use serde_json::Value;
@@ -266,7 +267,7 @@ impl Seller {
 
             if code == 2 {
                 assert!(self.is_careless && stderr.contains("nother --out"));
-                if stderr.contains("add --force") && self.one_in(2) {
+                if stderr.says(phrase!("add --force")) && self.one_in(2) {
                     self.followed.insert("bill --force");
                     line += " --force";
                 } else {
@@ -366,9 +367,9 @@ impl Seller {
         } else if !stdout.is_empty() {
             assert!(self.is_careless);
             self.remedy_causes(call, &causes_in(&stdout));
-        } else if !stderr.contains("nothing to charge")
-            && !stderr.contains("has no sale")
-            && !stderr.contains("--amend: there is no difference")
+        } else if stderr.omits(phrase!("nothing to charge"))
+            && stderr.omits(phrase!("has no sale"))
+            && stderr.omits(phrase!("--amend: there is no difference"))
         {
             assert!(self.is_careless);
             self.obey_refusal(call, &stderr);
@@ -395,7 +396,7 @@ impl Seller {
                 for buyer in buyers.split(", ") {
                     self.invoice_late(proof, buyer);
                 }
-            } else if line.contains("corrects only one period") {
+            } else if line.says(phrase!("corrects only one period")) {
                 self.followed.insert("amend a second period");
                 let second = self.renamed(call);
                 self.invoice(second);
@@ -453,7 +454,7 @@ impl Seller {
         if let Some(place) = unsent
             && self.one_in(2)
         {
-            if said.contains("delete it") && self.one_in(2) {
+            if said.says(phrase!("delete it")) && self.one_in(2) {
                 self.followed.insert("delete a page");
                 fs::remove_file(self.street.path(ROOF, &file)).expect("the page");
                 self.pages.remove(place);
@@ -465,15 +466,15 @@ impl Seller {
             return self.invoice(call);
         }
 
-        if if_sent.contains("nothing more is due") {
+        if if_sent.says(phrase!("nothing more is due")) {
             self.followed.insert("nothing more");
             return;
         }
-        if if_sent.contains("another --") {
+        if if_sent.says(phrase!("another --")) {
             self.followed.insert("another number");
             call = self.renamed(&call);
         }
-        if if_sent.contains("add --amend") {
+        if if_sent.says(phrase!("add --amend")) {
             self.followed.insert("--amend");
             call.amend = true;
         }
