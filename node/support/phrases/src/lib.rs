@@ -20,6 +20,8 @@ mod tests;
 use rewording::Place;
 #[doc(hidden)]
 pub use snapshots::track;
+#[doc(hidden)]
+pub use source::Position;
 
 /// Marks a string as a part of a message. It is a `&'static str`, so that it can stand in a table or a list
 /// beside exact values, and pass through helpers on its way to [`Says`].
@@ -28,7 +30,13 @@ pub use snapshots::track;
 #[macro_export]
 macro_rules! phrase {
     ($template:literal $(, $variable:ident)* $(,)?) => {
-        $crate::track($template, vec![$((stringify!($variable), $variable.to_string())),*])
+        // Not `Location::caller`, which in a helper with `#[track_caller]` is the place of that helper's call.
+        $crate::track(
+            file!(),
+            $crate::Position { line: line!(), column: column!() },
+            $template,
+            vec![$((stringify!($variable), $variable.to_string())),*],
+        )
     };
 }
 

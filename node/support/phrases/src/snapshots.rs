@@ -1,7 +1,6 @@
 //! Knows where in the tests' source each phrase stands, and rewrites it there.
 
 use std::collections::BTreeMap;
-use std::panic::Location;
 use std::path::PathBuf;
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use std::{env, fs, ptr};
@@ -24,7 +23,8 @@ struct Update {
 
 /// One evaluation of `phrase!`.
 struct Use {
-    location: &'static Location<'static>,
+    file: &'static str,
+    position: Position,
     variables: Variables,
     /// The string that the test got. Its address identifies this use.
     phrase: &'static str,
@@ -46,13 +46,13 @@ fn update() -> Option<MutexGuard<'static, Update>> {
     Some(UPDATE.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-/// Returns a phrase, by which [`follow`] can find the caller's place in the source.
-#[track_caller]
-pub fn track(template: &str, variables: Variables) -> &'static str {
+/// Returns a phrase, by which [`follow`] can find its place in the source again.
+pub fn track(file: &'static str, position: Position, template: &str, variables: Variables) -> &'static str {
     let phrase: &'static str = fill(template, &variables).leak();
     if let Some(mut update) = update() {
         update.uses.push(Use {
-            location: Location::caller(),
+            file,
+            position,
             variables,
             phrase,
         });
@@ -65,14 +65,10 @@ pub(crate) fn follow(phrase: &str, find: impl FnOnce(&Rewording) -> Option<Strin
     let update = &mut *update()?;
     let used = update.uses.iter().rfind(|used| ptr::eq(used.phrase, phrase))?;
 
-    let file = used.location.file();
-    let path = update.root.join(file);
+    let position = used.position;
+    let path = update.root.join(used.file);
     let read = || Source::new(fs::read_to_string(&path).expect("the test's source"));
-    let source = update.sources.entry(file).or_insert_with(read);
-    let position = Position {
-        line: used.location.line(),
-        column: used.location.column(),
-    };
+    let source = update.sources.entry(used.file).or_insert_with(read);
 
     // A phrase in a loop or a helper meets several texts. All must have the successor that the first one gave.
     if source.replacement(position).is_none() {

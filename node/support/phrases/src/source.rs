@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Where the compiler saw a `phrase!`. Both numbers count from 1, and the column counts characters.
+/// Where the compiler saw a `phrase!`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Position {
-    pub(crate) line: u32,
-    pub(crate) column: u32,
+pub struct Position {
+    /// Counts from 1.
+    pub line: u32,
+    /// Counts characters, from 1.
+    pub column: u32,
 }
 
 /// A file of tests, and its new phrases.
