@@ -141,6 +141,8 @@ mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
 
+    use phrases::{Only, phrase};
+
     use super::*;
 
     /// A producer that emits numbers and counts them.
@@ -201,7 +203,7 @@ mod tests {
             Some(Bytes::from_static(b"half"))
         );
         let error = pieces.next().await.expect_err("it panicked");
-        assert_eq!(error.to_string(), "a background thread panicked");
+        assert_eq!(error.to_string(), Only(phrase!("a background thread panicked")));
         let computed: io::Result<()> = spawn_background(Priority::Beside, || panic!("on purpose")).await;
         assert!(computed.is_err());
     }

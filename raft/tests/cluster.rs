@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use common::{CLUSTER, Echo, Group, Journal, PAUSE, TIMEOUT, elect_quickly, wait};
 use futures::future::join_all;
+use phrases::{Says as _, phrase};
 use raft::{
     CallError, Config, FileDisk, NoService, PeerAddr, ProposeError, ReadError, Replica, Role, StartError,
     StartOptions, TcpNetwork,
@@ -396,14 +397,14 @@ async fn a_data_directory_is_locked_while_in_use_and_refused_to_other_nodes() {
         .map(drop)
         .expect_err("node 1's disk");
     assert!(
-        other_node.to_string().contains("belongs to node 1, not 2"),
+        other_node.to_string().says(phrase!("belongs to node 1, not 2")),
         "{other_node}"
     );
     let mut config = group.config(1, "127.0.0.1:0");
     config.cluster_id = [8; 32];
     let other_cluster = start(config).await.map(drop).expect_err("another cluster's disk");
     assert!(
-        other_cluster.to_string().contains("belongs to cluster 0707"),
+        other_cluster.to_string().says(phrase!("belongs to cluster 0707")),
         "{other_cluster}"
     );
     let mut config = group.config(1, "127.0.0.1:0");
@@ -441,7 +442,9 @@ async fn wait_for_disk_refusal(asking: &Replica, asked: u64) {
     let told = async {
         loop {
             match asking.call(asked, Bytes::new(), TIMEOUT).await {
-                Err(CallError::Unreachable { message, .. }) if message.contains("lost its disk") => return,
+                Err(CallError::Unreachable { message, .. }) if message.says(phrase!("lost its disk")) => {
+                    return;
+                }
                 Err(CallError::Unreachable { .. } | CallError::UnknownPeer(_)) => {
                     tokio::time::sleep(PAUSE).await;
                 }

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 
 const SCENARIO: &str = r#"
@@ -48,30 +49,34 @@ fn the_timeline_the_log_and_the_page_tell_of_a_discarded_meter_value() {
     let text = sim(&folder, "replay", &["--log", "run.log", "--html", "run.html"]);
     let read = |name: &str| std::fs::read_to_string(folder.path().join(name)).expect("a file");
 
-    let discard = "was \"Book 437 Wh of kiln in epoch 2\"; the same request is committed as entry";
-    for part in ["asks for votes in term 3", "n1      discards entr", discard] {
-        assert!(text.contains(part), "`{part}` in {text}");
+    let discard = phrase!("was \"Book 437 Wh of kiln in epoch 2\"; the same request is committed as entry");
+    for part in [
+        phrase!("asks for votes in term 3"),
+        "n1      discards entr",
+        discard,
+    ] {
+        assert!(text.says(part), "`{part}` in {text}");
     }
 
     let log = read("run.log");
     for part in [
-        "n1 raft sends to n2: vote in term 2",
-        "n2 raft reads from n1: append ",
-        "n3 raft sends to n1: forward (1 request)",
-        ": signature (for block ",
-        ", stuck for ",
-        "n2 raft never reads from n1: ",
-        "n1 raft has no connection to n3 for: heartbeat in term 2",
-        "n1 raft discards entry ",
+        phrase!("n1 raft sends to n2: vote in term 2"),
+        phrase!("n2 raft reads from n1: append "),
+        phrase!("n3 raft sends to n1: forward (1 request)"),
+        phrase!(": signature (for block "),
+        phrase!(", stuck for "),
+        phrase!("n2 raft never reads from n1: "),
+        phrase!("n1 raft has no connection to n3 for: heartbeat in term 2"),
+        phrase!("n1 raft discards entry "),
     ] {
-        assert!(log.contains(part), "`{part}` in the log");
+        assert!(log.says(part), "`{part}` in the log");
     }
-    let is_between_nodes = |line: &str| line.contains(" net ") && line.contains(":4000 ");
+    let is_between_nodes = |line: &str| line.says(phrase!(" net ")) && line.contains(":4000 ");
     assert_eq!(log.lines().find(|line| is_between_nodes(line)), None);
 
     // One script has the data, and the other draws it.
     let page = read("run.html");
-    assert!(page.contains("\"Book 437 Wh of kiln in epoch 2\""));
+    assert!(page.says(phrase!("\"Book 437 Wh of kiln in epoch 2\"")));
     assert_eq!(
         (page.matches("<script").count(), page.matches("</script").count()),
         (2, 2)

@@ -1,5 +1,6 @@
 //! A fault changes nothing before it is injected.
 
+use phrases::{Says as _, phrase};
 use sim::testing::fault_names;
 
 use crate::folder::Folder;
@@ -84,7 +85,7 @@ fn gate_invalid_requests_are_sent_amid_the_faults_whatever_the_orders() {
         let log = folder.read("s.log");
         let line = log
             .lines()
-            .find(|line| line.contains("admin submits RegisterNode"));
+            .find(|line| line.says(phrase!("admin submits RegisterNode")));
         let seconds = line.and_then(|line| line.split_whitespace().next());
         seconds.expect("a request").parse::<f64>().expect("a time")
     };

@@ -1,5 +1,6 @@
 //! A run reports what it checked, what it left unchecked, and how the nodes agreed.
 
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 
 use crate::folder::{Folder, assert_contains};
@@ -21,15 +22,15 @@ fn an_expectation_that_was_not_checked_fails_the_scenario() {
     assert_contains(
         &text,
         &[
-            "? no acknowledged write is lost: not checked: the run ended early",
-            "? node 1 leads at 3900ms: not checked: the run ended early",
-            "kill of n2 at 3.900 s: the run ended before it",
+            phrase!("? no acknowledged write is lost: not checked: the run ended early"),
+            phrase!("? node 1 leads at 3900ms: not checked: the run ended early"),
+            phrase!("kill of n2 at 3.900 s: the run ended before it"),
         ],
     );
     assert!(
         text.lines()
             .last()
-            .is_some_and(|last| last.starts_with("FAILED: ")),
+            .is_some_and(|last| last.says_first(phrase!("FAILED: "))),
         "{text}"
     );
 }
@@ -44,13 +45,13 @@ fn missed_faults_are_reported_and_one_node_agrees_with_nobody() {
     assert_contains(
         &scenario.run("scenario s.toml", 1),
         &[
-            "isolate-leader at 0.001 s: there was no leader",
-            "crash-at-change at 0.500 s: no change of voters followed",
-            "transfer of n1 at 0.600 s: the node was already the leader",
-            "? every node shows the same: not checked: there was nothing to check",
-            " acknowledged writes found on 1 node\n",
-            "FAILED: 2 of 3 expectations met, 1 not checked; ",
-            "; agreement not checked; 3 faults never struck\n",
+            phrase!("isolate-leader at 0.001 s: there was no leader"),
+            phrase!("crash-at-change at 0.500 s: no change of voters followed"),
+            phrase!("transfer of n1 at 0.600 s: the node was already the leader"),
+            phrase!("? every node shows the same: not checked: there was nothing to check"),
+            phrase!(" acknowledged writes found on 1 node\n"),
+            phrase!("FAILED: 2 of 3 expectations met, 1 not checked; "),
+            phrase!("; agreement not checked; 3 faults never struck\n"),
         ],
     );
 }
@@ -81,7 +82,7 @@ fn assert_timeline_agrees(page: &str) {
         !green.is_empty() && !green.iter().any(|x| during.contains(x)),
         "{during:?} {green:?}"
     );
-    assert!(!page.contains("own faults"));
+    assert!(page.omits(phrase!("own faults")));
 }
 
 #[test]
@@ -91,13 +92,17 @@ fn gate_seals_that_a_fault_keeps_uncertified_are_explained() {
         "duration = '3s'\nrules = 1\nsettings = 'drawn'\nworkload = { settle = 1, seal_epoch = 1 }\n\
          fault = [{ at = '1s', do = 'kill', nodes = [1, 2] }]",
     );
-    let why = "a certificate needs the signatures of 4 of the 5 voters, but only 3 could work together";
+    let why =
+        phrase!("a certificate needs the signatures of 4 of the 5 voters, but only 3 could work together");
     let text = scenario.run("scenario s.toml --html run.html", 0);
     assert_contains(
         &text,
-        &["seals stayed uncertified until the fault had ended", why],
+        &[phrase!("seals stayed uncertified until the fault had ended"), why],
     );
-    assert_contains(&scenario.read("run.html"), &["seals without a certificate", why]);
+    assert_contains(
+        &scenario.read("run.html"),
+        &[phrase!("seals without a certificate"), why],
+    );
 }
 
 #[test]
@@ -106,7 +111,7 @@ fn a_random_run_fits_on_a_screen_and_lists_its_counters_on_request() {
     let brief = scenario.run("raft --seed 7 --nodes 3 --virtual-s 1", 0);
     assert!(brief.lines().count() <= 24 && !brief.contains("syncs"), "{brief}");
     let full = scenario.run("raft --seed 7 --nodes 3 --virtual-s 1 --counters --guarantees", 0);
-    assert_contains(&full, &["\nCounters\n", "  syncs\n", "✓ durability"]);
+    assert_contains(&full, &["\nCounters\n", phrase!("  syncs\n"), "✓ durability"]);
 }
 
 #[test]
@@ -130,7 +135,7 @@ fn a_cut_off_node_falls_behind_and_then_has_the_same_digest() {
     );
     assert_contains(
         &result["expectations"][1]["evidence"].to_string(),
-        &["from 5500ms"],
+        &[phrase!("from 5500ms")],
     );
     assert_timeline_agrees(&scenario.read("run.html"));
     let digest = fault["after"]["1"]["digest"].as_str().expect("a digest");
@@ -138,10 +143,10 @@ fn a_cut_off_node_falls_behind_and_then_has_the_same_digest() {
         &scenario.read("run.html"),
         &[
             &digest[..12],
-            "n1 is cut off from the majority, 1.500 s to 5.500 s",
-            "<details><summary>the final checks, from 6.000 s to ",
-            "Steps of the final checks",
-            " acknowledged writes found on 3 nodes",
+            phrase!("n1 is cut off from the majority, 1.500 s to 5.500 s"),
+            phrase!("<details><summary>the final checks, from 6.000 s to "),
+            phrase!("Steps of the final checks"),
+            phrase!(" acknowledged writes found on 3 nodes"),
         ],
     );
 }
@@ -178,11 +183,11 @@ fn the_history_has_a_line_for_each_request_and_changes_no_trace() {
 
     assert_contains(
         &scenario.run("replay s.toml --history no/h", 2),
-        &["can't write no/h"],
+        &[phrase!("can't write no/h")],
     );
     assert_contains(
         &scenario.run("scenario s.toml s.toml --history h", 2),
-        &["exactly one scenario"],
+        &[phrase!("exactly one scenario")],
     );
 }
 
@@ -196,5 +201,8 @@ fn guarantees_are_listed_only_on_request() {
         &["--guarantees lists them\n\nPASSED: no guarantee violated; agreement not checked\n"],
     );
     assert!(!brief.contains("✓ oracle"), "{brief}");
-    assert_contains(&scenario.run("scenario s.toml --guarantees", 0), &["✓ oracle"]);
+    assert_contains(
+        &scenario.run("scenario s.toml --guarantees", 0),
+        &[phrase!("✓ oracle")],
+    );
 }

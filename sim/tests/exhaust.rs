@@ -4,6 +4,7 @@
 use std::path::Path;
 use std::process::Command;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 /// Runs the simulator in a folder, asserts its exit code, and returns its output and its errors.
@@ -62,20 +63,23 @@ fn a_failing_program_is_reported_and_its_topology_replays() {
     );
     let (printed, errors) = sim(folder.path(), "exhaust s.toml --only cut12 --html all.html", 1);
     for part in [
-        "taken as interchangeable",
-        "faults and expectations were left out",
-        "not checked",
-        "✗ cut12: program: ",
-        "scenario failed-topologies/3-voters-cut12.toml`",
-        "FAILED: 1 of 1 topology",
+        phrase!("taken as interchangeable"),
+        phrase!("faults and expectations were left out"),
+        phrase!("not checked"),
+        phrase!("✗ cut12: program: "),
+        phrase!("scenario failed-topologies/3-voters-cut12.toml`"),
+        phrase!("FAILED: 1 of 1 topology"),
     ] {
-        assert!(printed.contains(part), "`{part}` is missing in:\n{printed}");
+        assert!(printed.says(part), "`{part}` is missing in:\n{printed}");
     }
-    assert!(errors.contains("1 of 1 topologies, 1 failed"), "{errors}");
+    assert!(errors.says(phrase!("1 of 1 topologies, 1 failed")), "{errors}");
     let page = std::fs::read_to_string(folder.path().join("all.html")).expect("the page");
     assert!(page.contains("&lt;mine&gt;") && page.contains("<figure id=\"cut12\" class=\"failed\">"));
 
-    assert!(page.contains(" exhaust s.toml --write cut12</code>"), "{page}");
+    assert!(
+        page.says(phrase!(" exhaust s.toml --write cut12</code>")),
+        "{page}"
+    );
     sim(folder.path(), "exhaust s.toml --write cut12 --out written", 0);
     let [saved, written] = ["failed-topologies", "written"].map(|name| {
         std::fs::read_to_string(folder.path().join(name).join("3-voters-cut12.toml")).expect(name)
@@ -102,26 +106,26 @@ fn bad_input_is_refused_before_any_run() {
     for (args, message) in [
         ("exhaust", "--nodes"),
         ("exhaust --nodes 6", "3..=5"),
-        ("exhaust s.toml", "s.toml: `nodes` is 7; expected 3 to 5"),
+        ("exhaust s.toml", phrase!("s.toml: `nodes` is 7; expected 3 to 5")),
         (
             "exhaust s.toml --nodes 3",
-            "`site` is 4; expected a node from 1 to 3",
+            phrase!("`site` is 4; expected a node from 1 to 3"),
         ),
-        ("exhaust none.toml", "none.toml: can't read"),
+        ("exhaust none.toml", phrase!("none.toml: can't read")),
         (
             "exhaust --nodes 3 --only cut14",
-            "`cut14` is not a topology of 3 voters",
+            phrase!("`cut14` is not a topology of 3 voters"),
         ),
         (
             "exhaust --nodes 3 --html no/page.html",
-            "can't write no/page.html",
+            phrase!("can't write no/page.html"),
         ),
-        ("exhaust --nodes 3 --write cut14", "no run `cut14`"),
-        ("exhaust --nodes 3 --out s.toml", "expected a folder"),
+        ("exhaust --nodes 3 --write cut14", phrase!("no run `cut14`")),
+        ("exhaust --nodes 3 --out s.toml", phrase!("expected a folder")),
     ] {
         let (_, errors) = sim(folder.path(), args, 2);
         assert!(
-            errors.contains(message) && !errors.contains("0 of"),
+            errors.says(message) && !errors.contains("0 of"),
             "{args}: {errors}"
         );
     }

@@ -1,5 +1,7 @@
 //! The page of a failed run begins with what failed, when, and under which faults.
 
+use phrases::{Says as _, phrase};
+
 use crate::folder::{Folder, assert_contains};
 
 const TRADE: &str = "nodes = 3\nduration = '3s'
@@ -43,20 +45,26 @@ fn each_unmet_expectation_is_named_with_its_reason_its_moment_and_its_faults() {
     assert_contains(
         deadline,
         &[
-            "“writes resume within 120ms” is not met",
+            phrase!("“writes resume within 120ms” is not met"),
             "<a href=\"#at=1720\">the limit ran out at 1.720 s</a>",
-            "Fault during the wait: n1 is cut off from the other nodes (1.600 s to 2.600 s).",
+            phrase!("Fault during the wait: n1 is cut off from the other nodes (1.600 s to 2.600 s)."),
         ],
     );
     assert_contains(
         leader,
-        &["<a href=\"#at=2500\">at 2.500 s</a>", " is the leader."],
+        &["<a href=\"#at=2500\">at 2.500 s</a>", phrase!(" is the leader.")],
     );
-    assert_contains(bill, &["at the end of the run", "Reason: 3 nodes billed 0.20"]);
+    assert_contains(
+        bill,
+        &[
+            phrase!("at the end of the run"),
+            phrase!("Reason: 3 nodes billed 0.20"),
+        ],
+    );
 
     assert_contains(
         &page.picture,
-        &[">“writes resume within 120ms” is not met</text>"],
+        &[phrase!(">“writes resume within 120ms” is not met</text>")],
     );
     assert_contains(&page.rest, &["\"firstFailureMs\":1720"]);
 }
@@ -72,11 +80,13 @@ fn a_late_final_seal_names_the_meter_that_it_waited_for() {
     assert_contains(
         &page.top,
         &[
-            "the limit ran out at 2.800 s",
-            "The meter values of pv for epoch 2 were due at n1 at 2.000 s, but were confirmed only at ",
+            phrase!("the limit ran out at 2.800 s"),
+            phrase!(
+                "The meter values of pv for epoch 2 were due at n1 at 2.000 s, but were confirmed only at "
+            ),
         ],
     );
-    assert!(!page.top.contains("values of ann"), "{}", page.top);
+    assert!(page.top.omits(phrase!("values of ann")), "{}", page.top);
 }
 
 #[test]
@@ -88,23 +98,29 @@ fn a_dishonest_leader_is_a_fault_and_only_its_victim_is_red() {
         1,
     );
 
-    let fault = "the dishonest n1 sends some nodes log entries without the meter values";
+    let fault = phrase!("the dishonest n1 sends some nodes log entries without the meter values");
     assert_contains(
         &page.top,
-        &["agreement is violated, so “the nodes agree” is not met", fault],
+        &[
+            phrase!("agreement is violated, so “the nodes agree” is not met"),
+            fault,
+        ],
     );
     assert_contains(
         &page.picture,
-        &[&format!(">{fault}</text>"), ">n3 is deceived by n1</text>"],
+        &[
+            &format!(">{fault}</text>"),
+            phrase!(">n3 is deceived by n1</text>"),
+        ],
     );
     assert_contains(&page.rest, &[&format!("<td>{fault}</td>")]);
     for wrong in [
-        "n3: behind",
-        "n1: different results",
-        "n2: different results",
-        "n2: deceived",
+        phrase!("n3: behind"),
+        phrase!("n1: different results"),
+        phrase!("n2: different results"),
+        phrase!("n2: deceived"),
     ] {
-        assert!(!page.picture.contains(wrong), "{wrong}");
+        assert!(page.picture.omits(wrong), "{wrong}");
     }
 }
 

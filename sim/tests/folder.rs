@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
+use phrases::Says as _;
 use serde_json::Value;
 
 /// The start of a scenario with a trade of one epoch, whose meters are at node 1.
@@ -62,6 +63,6 @@ impl Folder {
 #[track_caller]
 pub(crate) fn assert_contains(text: &str, parts: &[&str]) {
     for part in parts {
-        assert!(text.contains(part), "`{part}` is missing in:\n{text}");
+        assert!(text.says(part), "`{part}` is missing in:\n{text}");
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use crate::folder::{Folder, SMALL_TRADE, assert_contains};
@@ -81,7 +82,7 @@ fn check_failover(seed: u64, fault: &str) {
     let mut elected_ms = run
         .report
         .lines()
-        .filter(|line| line.contains(" leads in term "))
+        .filter(|line| line.says(phrase!(" leads in term ")))
         .map(ms);
     let next_ms = elected_ms.find(|at_ms| *at_ms > run.fault_ms).expect(&run.report);
     assert!(
@@ -141,7 +142,10 @@ fn an_outage_after_a_calm_time_is_measured_at_once_and_judged_beyond_the_duratio
     assert_eq!(&result["expectations"][1]["wait"], outage);
     assert_contains(
         &result["expectations"][1]["why"].to_string(),
-        &["the longest wait of the test writes", "the step at 6450ms"],
+        &[
+            phrase!("the longest wait of the test writes"),
+            phrase!("the step at 6450ms"),
+        ],
     );
 
     let history = folder.read("history");

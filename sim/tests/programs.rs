@@ -4,6 +4,7 @@ use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
+use phrases::{Only, Says as _, phrase};
 use serde_json::{Value, json};
 use sim::testing::RunSpec;
 
@@ -49,7 +50,9 @@ fn assert_fails(script: &str, settings: &str, checker: &str, message: &str) -> V
     assert_eq!(violation["checker"], checker, "{violation}");
     let what = violation["what"].as_str().expect("a text");
     assert!(
-        what.starts_with(&format!("the program `agent` {message}")),
+        what.split_once("`agent` ").is_some_and(
+            |(subject, rest)| subject == Only(phrase!("the program ")) && rest.says_first(message)
+        ),
         "{what}"
     );
     report
@@ -65,7 +68,7 @@ fn a_scenario_that_cannot_run_is_not_shrunk() {
         .output()
         .expect("the simulator starts");
     assert_eq!(output.status.code(), Some(2), "{output:?}");
-    assert!(String::from_utf8_lossy(&output.stderr).contains("can't start the program"));
+    assert!(String::from_utf8_lossy(&output.stderr).says(phrase!("can't start the program")));
     assert_eq!(std::fs::read_dir(folder.path()).expect("a folder").count(), 1);
 }
 
@@ -84,23 +87,32 @@ fn a_run_that_ends_before_the_genesis_names_no_wrong_rules() {
 #[test]
 fn an_invalid_or_missing_program_is_an_error() {
     for (table, message) in [
-        ("command = []", "test.toml:5: `command` is empty"),
-        ("command = [\"true\"]\nsite = 2", "test.toml:5: `site` is 2"),
-        ("command = [\"true\"]\ntimeout = \"soon\"", "`timeout` is `soon`"),
+        ("command = []", phrase!("test.toml:5: `command` is empty")),
+        (
+            "command = [\"true\"]\nsite = 2",
+            phrase!("test.toml:5: `site` is 2"),
+        ),
+        (
+            "command = [\"true\"]\ntimeout = \"soon\"",
+            phrase!("`timeout` is `soon`"),
+        ),
         (
             "command = [\"true\"]\n[[program]]\ncommand = [\"true\"]",
-            "two programs are called `true`",
+            phrase!("two programs are called `true`"),
         ),
-        ("command = [\"./absent\"]", "can't start the program `./absent`"),
+        (
+            "command = [\"./absent\"]",
+            phrase!("can't start the program `./absent`"),
+        ),
         (
             "command = [\"true\"]\ndirectory = \"absent\"",
-            "absent is not a directory",
+            phrase!("absent is not a directory"),
         ),
     ] {
         let output = run(&format!("{ONE_NODE}[[program]]\n{table}"));
         let errors = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(2), "{table}: {errors}");
-        assert!(errors.contains(message), "{table}: {errors}");
+        assert!(errors.says(message), "{table}: {errors}");
     }
 }
 
@@ -120,21 +132,26 @@ fn a_crashing_silent_or_endlessly_talking_program_fails_the_run() {
         "echo $GRIDSEAL_NODES; printf oops >&2; exit 3",
         "",
         "program",
-        "exited with code 3",
+        phrase!("exited with code 3"),
     );
     assert_eq!(report["programs"][0]["exit_code"], 3);
     let at_ms = &report["programs"][0]["ended_ms"];
     let output = json!([{"at_ms": at_ms, "text": "n1"}, {"at_ms": at_ms, "text": "oops"}]);
     assert_eq!(report["programs"][0]["output"], output);
-    assert_fails("kill -s KILL $$", "", "program", "was ended by signal: 9");
+    assert_fails(
+        "kill -s KILL $$",
+        "",
+        "program",
+        phrase!("was ended by signal: 9"),
+    );
     assert_fails(
         "sleep 600",
         "patience = \"200ms\"",
         "lockstep",
-        "neither sent a request nor ended",
+        phrase!("neither sent a request nor ended"),
     );
-    assert_fails("yes", "", "lockstep", "wrote more than");
-    assert_fails("cat /dev/zero", "", "lockstep", "wrote more than");
+    assert_fails("yes", "", "lockstep", phrase!("wrote more than"));
+    assert_fails("cat /dev/zero", "", "lockstep", phrase!("wrote more than"));
 }
 
 /// The program's child holds a named pipe open, so that the pipe's end shows that the child is dead.
@@ -174,13 +191,23 @@ fn external_a_program_that_never_stops_calling_fails_the_run() {
         spin,
         "patience = \"2s\"",
         "lockstep",
-        "sent only requests that take no virtual time",
+        phrase!("sent only requests that take no virtual time"),
     );
     let rush = "curl -s $GRIDSEAL_SIM/sim/sleep -d ms=$(($(curl -s $GRIDSEAL_SIM/sim/now | sed 's/.*remaining_ms\":\\([0-9]*\\).*/\\1/') - 5))
         while curl -s $GRIDSEAL_SIM/sim/sleep -d ms=1; do :; done";
-    assert_fails(rush, "", "lockstep", "was still running at the scenario's end");
+    assert_fails(
+        rush,
+        "",
+        "lockstep",
+        phrase!("was still running at the scenario's end"),
+    );
     let poll = "while curl -s $GRIDSEAL_SIM/sim/sleep -d ms=900; do echo; done";
-    let report = assert_fails(poll, "", "lockstep", "was still running at the scenario's end");
+    let report = assert_fails(
+        poll,
+        "",
+        "lockstep",
+        phrase!("was still running at the scenario's end"),
+    );
     let line = &report["programs"][0]["output"][1];
     let time: Value = serde_json::from_str(line["text"].as_str().expect("a text")).expect("JSON");
     let at_ms = |line: &Value| line["at_ms"].as_u64().expect("a time");
@@ -268,7 +295,7 @@ fn external_reads_are_checked_exported_and_drawn() {
         .expect("the simulator starts");
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(
-        output.status.success() && text.contains("3 reads of programs compared with the log"),
+        output.status.success() && text.says(phrase!("3 reads of programs compared with the log")),
         "{text}"
     );
     let [history, page] =
@@ -279,7 +306,10 @@ fn external_reads_are_checked_exported_and_drawn() {
     let own = Vec::from_iter(lines.filter(|line| line["client"] == "agent"));
     assert_eq!(own.len(), 5);
     assert_eq!(own[4]["action"], "balancing.journal?consistency=local");
-    assert!(page.contains(">program agent</text>") && page.contains("agent balancing.journal, sent to n1"));
+    assert!(
+        page.says(phrase!(">program agent</text>"))
+            && page.says(phrase!("agent balancing.journal, sent to n1"))
+    );
 }
 
 #[test]
@@ -336,7 +366,7 @@ fn external_the_seals_of_a_program_are_proven_and_drawn() {
         let certificates = guarantees.find(|guarantee| guarantee["what"] == "certificates");
         let count = certificates.expect("the guarantee")["counts"][0]["count"].as_u64();
         let page = std::fs::read_to_string(folder.path().join("run.html")).expect("the page");
-        let drawn = (4100..4104).filter(|epoch| page.contains(&format!("dairy of epoch {epoch} sealed")));
+        let drawn = (4100..4104).filter(|epoch| page.says(phrase!("dairy of epoch {epoch} sealed", epoch)));
         (count.expect("a count"), drawn.count())
     };
     let (own, _) = proofs("");

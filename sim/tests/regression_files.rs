@@ -3,6 +3,8 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
 
+use phrases::phrase;
+
 use crate::folder::{Folder, assert_contains};
 
 #[test]
@@ -67,5 +69,5 @@ fn a_search_that_is_killed_leaves_the_smallest_case_so_far() {
 
     assert!(has_shortened);
     assert!(!folder.read("small.toml").contains("duration = \"8s\""));
-    assert_contains(&folder.run("scenario small.toml", 1), &["at least 99"]);
+    assert_contains(&folder.run("scenario small.toml", 1), &[phrase!("at least 99")]);
 }

@@ -1,5 +1,7 @@
 //! A report says what a run didn't show, and what else could mislead its reader.
 
+use phrases::{Says as _, phrase};
+
 use crate::folder::{Folder, SMALL_TRADE, assert_contains};
 
 fn report(keys: &str, code: i32) -> String {
@@ -23,14 +25,14 @@ fn only_the_limits_and_dishonest_nodes_without_an_effect_are_missed_faults() {
     assert_contains(
         &text,
         &[
-            "corrupt of n2",
-            " mtu of n2",
-            "tunnel-mtu of n1",
-            "; 3 faults never struck",
+            phrase!("corrupt of n2"),
+            phrase!(" mtu of n2"),
+            phrase!("tunnel-mtu of n1"),
+            phrase!("; 3 faults never struck"),
         ],
     );
     assert!(
-        !text.contains("founding") && !text.contains("The timing"),
+        !text.contains("founding") && text.omits(phrase!("The timing")),
         "{text}"
     );
 }
@@ -41,7 +43,7 @@ fn a_deaf_or_mute_leader_has_no_missed_link() {
         let keys = format!("fault = [{{ at = '1200ms', do = '{word}', node = 'leader', for = '300ms' }}]");
         let text = report(&keys, 0);
         assert!(
-            text.contains("one-way partition") && !text.contains("never struck"),
+            text.says(phrase!("one-way partition")) && text.omits(phrase!("never struck")),
             "{text}"
         );
     }
@@ -57,7 +59,7 @@ fn a_trade_without_bills_fails_unless_its_dishonest_node_never_acted() {
         let text = report(&keys, code);
         assert_contains(
             text.lines().last().expect("a verdict"),
-            &[verdict, "the trade never got its bills"],
+            &[verdict, phrase!("the trade never got its bills")],
         );
     }
 }
@@ -67,9 +69,9 @@ fn an_implied_timing_and_a_fault_in_the_founding_are_noted() {
     assert_contains(
         &report("fault = [{ at = '0s', do = 'round-trip', by = '2ms' }]", 0),
         &[
-            "The timing is \"wan\", because",
-            "A fault hit the founding",
-            "not measured; `test_writes = true`",
+            phrase!("The timing is \"wan\", because"),
+            phrase!("A fault hit the founding"),
+            phrase!("not measured; `test_writes = true`"),
         ],
     );
 }
@@ -93,11 +95,11 @@ fn gate_a_day_is_reported_on_its_clock_and_values_wait_from_when_they_were_due()
     assert_contains(
         &text,
         &[
-            "from 11:00 to 14:00, n2 is cut off",
-            "Warning: the `partition` at 05:00 lasts only 6 ms",
-            "✓ writes resume within 15m on the day's clock: the longest wait",
-            "the limit is 1s (15m on the day's clock)",
-            "the limit is 4s (1h on the day's clock)",
+            phrase!("from 11:00 to 14:00, n2 is cut off"),
+            phrase!("Warning: the `partition` at 05:00 lasts only 6 ms"),
+            phrase!("✓ writes resume within 15m on the day's clock: the longest wait"),
+            phrase!("the limit is 1s (15m on the day's clock)"),
+            phrase!("the limit is 4s (1h on the day's clock)"),
         ],
     );
     assert!(
@@ -110,7 +112,10 @@ fn gate_a_day_is_reported_on_its_clock_and_values_wait_from_when_they_were_due()
         .filter(|line| line.contains("wait") || line.contains("median"));
     let waits = Vec::from_iter(waits);
     assert!(
-        waits.len() >= 5 && waits.iter().all(|line| line.contains(" on the day's clock)")),
+        waits.len() >= 5
+            && waits
+                .iter()
+                .all(|line| line.says(phrase!(" on the day's clock)"))),
         "{text}"
     );
 
@@ -135,24 +140,30 @@ fn a_first_scenario_gets_a_report_without_defaults_advice_or_terminal_codes() {
     let folder = Folder::with(&[("\u{1b}[31m.toml", scenario)]);
 
     let text = folder.run("scenario \u{1b}[31m.toml --html s.html", 0);
-    assert_contains(&text, &["✓ the nodes agree: ", "PASSED: 2 of 2 expectations met"]);
+    assert_contains(
+        &text,
+        &[
+            phrase!("✓ the nodes agree: "),
+            phrase!("PASSED: 2 of 2 expectations met"),
+        ],
+    );
     assert_eq!(text.matches('✓').count(), 2, "{text}");
     for absent in [
         "\u{1b}",
-        "settlement rules",
+        phrase!("settlement rules"),
         "ettings",
-        "The timing",
+        phrase!("The timing"),
         "`gridseal ",
     ] {
-        assert!(!text.contains(absent), "{absent}: {text}");
+        assert!(text.omits(absent), "{absent}: {text}");
     }
 
     let page = folder.read("s.html");
     assert_contains(
         page.split("</svg>").next().expect("a picture"),
         &[
-            ">n3 is cut off from the other nodes</text>",
-            ">n3 loses power; all unsynced writes are lost</text>",
+            phrase!(">n3 is cut off from the other nodes</text>"),
+            phrase!(">n3 loses power; all unsynced writes are lost</text>"),
         ],
     );
 }
@@ -171,10 +182,10 @@ fn a_nodes_exit_and_alarm_are_quoted_without_commands_or_fragments() {
     };
 
     let lost_disk = report("empty-disk");
-    assert_contains(&lost_disk, &["so node 3 has lost its data"]);
+    assert_contains(&lost_disk, &[phrase!("so node 3 has lost its data")]);
     assert!(!lost_disk.contains("`gridseal "));
 
-    assert_contains(&report("wrong"), &["in the nodes' logs: ALARM (1 ×)"]);
+    assert_contains(&report("wrong"), &[phrase!("in the nodes' logs: ALARM (1 ×)")]);
 }
 
 #[test]
@@ -196,13 +207,13 @@ fn only_a_difference_between_honest_nodes_violates_their_agreement() {
         assert_eq!(result["nodes_agree"], status == "met");
         assert_eq!(result["never_struck"], serde_json::json!([]));
         assert_eq!(
-            folder.read("log").contains("VIOLATION agreement"),
+            folder.read("log").says(phrase!("VIOLATION agreement")),
             status == "violated"
         );
 
         let page = folder.read("s.html");
-        assert_contains(&page, &["PPA energy sealed on each node"]);
-        assert!(!page.contains("the final checks begin"));
+        assert_contains(&page, &[phrase!("PPA energy sealed on each node")]);
+        assert!(page.omits(phrase!("the final checks begin")));
     }
 }
 
@@ -220,7 +231,10 @@ fn a_scenario_needs_something_to_test() {
         "scenario settings.toml",
         "explore settings.toml --seeds 0..1",
     ] {
-        assert_contains(&folder.run(command, 2), &["the scenario has nothing to test"]);
+        assert_contains(
+            &folder.run(command, 2),
+            &[phrase!("the scenario has nothing to test")],
+        );
     }
     folder.run("scenario clients.toml", 0);
 }

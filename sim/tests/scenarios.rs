@@ -4,6 +4,7 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
+use phrases::{Only, Says as _, phrase};
 use serde_json::Value;
 use sim::testing::RunSpec;
 
@@ -40,7 +41,7 @@ fn an_error_in_a_file_is_reported_with_its_line() {
     assert_eq!(out.status.code(), Some(2));
     let stderr = text(&out.stderr);
     assert!(
-        stderr.contains("mine.toml:3: unknown fault `kil`; did you mean `kill`?"),
+        stderr.says(phrase!("mine.toml:3: unknown fault `kil`; did you mean `kill`?")),
         "{stderr}"
     );
 }
@@ -64,8 +65,8 @@ fn a_failing_run_is_shrunk_replayed_and_rendered() {
     let out = sim(&["shrink", &original, "--out", &minimized, "--tries", "12"]);
     let printed = text(&out.stdout) + &text(&out.stderr);
     assert_eq!(out.status.code(), Some(1), "{printed}");
-    for part in ["Timeline", "\nNodes\n", "Violations", "loses power"] {
-        assert!(printed.contains(part), "`{part}` in {printed}");
+    for part in ["Timeline", "\nNodes\n", "Violations", phrase!("loses power")] {
+        assert!(printed.says(part), "`{part}` in {printed}");
     }
     let case = read_case(&minimized);
     assert!(
@@ -89,8 +90,14 @@ fn a_failing_run_is_shrunk_replayed_and_rendered() {
     );
 
     let page = std::fs::read_to_string(&html).expect("the report");
-    for part in ["FAILED: ", "<svg", ">n1</text>", "is down", "Violations"] {
-        assert!(page.contains(part), "`{part}` in the report");
+    for part in [
+        phrase!("FAILED: "),
+        "<svg",
+        ">n1</text>",
+        phrase!("is down"),
+        "Violations",
+    ] {
+        assert!(page.says(part), "`{part}` in the report");
     }
     let without_namespace = page.replace("http://www.w3.org/2000/svg", "");
     assert!(
@@ -111,11 +118,11 @@ fn replay_reports_an_unmet_expectation_and_a_passing_case_is_not_shrunk() {
     let printed = text(&out.stdout);
     assert_eq!(out.status.code(), Some(1), "{printed}");
     assert!(
-        printed.contains("✗ alarm on node 1: the node raised no alarm"),
+        printed.says(phrase!("✗ alarm on node 1: the node raised no alarm")),
         "{printed}"
     );
     let page = std::fs::read_to_string(&html).expect("the report");
-    assert!(page.contains("FAILED: 1 of 2 expectations met"));
+    assert!(page.says(phrase!("FAILED: 1 of 2 expectations met")));
 
     // Without a failure there is nothing to shrink, and no file is left behind.
     std::fs::write(&file, case.replace("alarm on node 1", "every promise holds")).expect("a file");
@@ -131,7 +138,7 @@ fn shrinking_keeps_a_failed_expectation_and_its_cause() {
     let dir = dir();
     let [file, minimized] =
         ["mine.toml", "small.toml"].map(|name| dir.path().join(name).display().to_string());
-    let failing = "node 1 acknowledges writes between 1s and 2s";
+    let failing = phrase!("node 1 acknowledges writes between 1s and 2s");
     let case = format!(
         "title = 'mine'\nnodes = 1\nclients = 1\nduration = '2s'\nexpect = ['no acknowledged write is lost', '{failing}']\n\
          [[fault]]\nat = '100ms'\ndo = 'clock-jump'\nnode = 1\nby = '1s'\n\
@@ -143,7 +150,7 @@ fn shrinking_keeps_a_failed_expectation_and_its_cause() {
     let case = read_case(&minimized);
     assert_eq!(
         Vec::from_iter(case.expect.iter().map(ToString::to_string)),
-        [failing]
+        [Only(failing)]
     );
     assert_eq!(
         Vec::from_iter(case.steps.iter().map(|(_, fault)| fault.name())),
@@ -152,7 +159,7 @@ fn shrinking_keeps_a_failed_expectation_and_its_cause() {
     assert_eq!(sim(&["scenario", &minimized]).status.code(), Some(1));
 
     let stopped = sim(&["shrink", &file, "--out", &minimized, "--tries", "0"]);
-    assert!(text(&stopped.stderr).contains("stopped by --budget-s or --tries"));
+    assert!(text(&stopped.stderr).says(phrase!("stopped by --budget-s or --tries")));
 }
 
 #[test]
@@ -178,7 +185,7 @@ fn the_seed_option_replaces_the_seed_of_a_scenario() {
     ] {
         let out = sim(&refused);
         assert_eq!(out.status.code(), Some(2), "{refused:?}");
-        assert!(text(&out.stderr).contains("exactly one"), "{refused:?}");
+        assert!(text(&out.stderr).says(phrase!("exactly one")), "{refused:?}");
     }
 }
 
@@ -191,7 +198,10 @@ fn raft_only_runs_reject_options_that_need_the_ledger() {
     ] {
         let out = sim(&[&["raft", "--seed", "1", "--virtual-s", "1"][..], option].concat());
         assert_eq!(out.status.code(), Some(2), "{option:?}");
-        assert!(text(&out.stderr).contains("unexpected argument"), "{option:?}");
+        assert!(
+            text(&out.stderr).says(phrase!("unexpected argument")),
+            "{option:?}"
+        );
     }
 }
 

@@ -1,5 +1,6 @@
 //! Tests `exhaust --steps` through the built binary.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use crate::folder::{Folder, SMALL_TRADE, assert_contains};
@@ -24,7 +25,7 @@ fn each_row_tells_what_a_power_cut_loses_and_a_saved_cell_replays() {
             "&lt;mine&gt;",
             " (leader)</th>",
             ">recomputed</td>",
-            " exhaust s.toml --steps --write power-cut-all-at-3500ms</code>",
+            phrase!(" exhaust s.toml --steps --write power-cut-all-at-3500ms</code>"),
         ],
     );
 
@@ -34,7 +35,10 @@ fn each_row_tells_what_a_power_cut_loses_and_a_saved_cell_replays() {
         for cell in list(&step["cells"]) {
             assert_eq!(cell["nodes_agree"], true, "{cell}");
             assert!(
-                cell["why"].as_str().expect("a reason").starts_with("bill of ann"),
+                cell["why"]
+                    .as_str()
+                    .expect("a reason")
+                    .says_first(phrase!("bill of ann")),
                 "{cell}"
             );
             for (node, has_entry) in cell["entry_at_restart"].as_object().expect("a map") {
@@ -102,12 +106,12 @@ fn every_node_passes_through_every_stage_and_following_changes_no_event() {
 fn the_scenario_of_one_cell_is_written_without_the_search() {
     let folder = Folder::with(&[("s.toml", &format!("{SMALL_TRADE}duration = '2s'"))]);
     let unknown = folder.run("exhaust s.toml --steps=1 --write cut-off-1-at-7ms", 2);
-    assert_contains(&unknown, &["such as `cut-off-1-at-1500ms`"]);
+    assert_contains(&unknown, &[phrase!("such as `cut-off-1-at-1500ms`")]);
 
     folder.run("exhaust s.toml --steps=1 --write power-cut-2-at-1500ms", 0);
     assert_contains(
         &folder.run("scenario 3-voters-power-cut-2-at-1500ms.toml", 0),
-        &["from 1.500 s to 3.500 s, n2 loses power"],
+        &[phrase!("from 1.500 s to 3.500 s, n2 loses power")],
     );
 }
 
@@ -118,16 +122,16 @@ fn bad_input_is_refused() {
         ("--nodes 3 --steps", "<FILE>"),
         (
             "isolated-leader --steps",
-            "expected a scenario with the lists `meter` and `ppa`",
+            phrase!("expected a scenario with the lists `meter` and `ppa`"),
         ),
-        ("s.toml --steps --only cut12", "cannot be used with"),
-        ("s.toml --steps --node-faults", "cannot be used with"),
-        ("s.toml --steps --refusals", "cannot be used with"),
-        ("s.toml --steps 1", "unexpected argument '1'"),
-        ("s.toml --steps=0", "expected --steps=1 to --steps=1"),
-        ("s.toml --steps=2", "the trade has no epoch 2"),
-        ("s.toml --steps --html s.toml", "nothing was written"),
-        ("s.toml --steps", "choose an epoch, as in --steps=1"),
+        ("s.toml --steps --only cut12", phrase!("cannot be used with")),
+        ("s.toml --steps --node-faults", phrase!("cannot be used with")),
+        ("s.toml --steps --refusals", phrase!("cannot be used with")),
+        ("s.toml --steps 1", phrase!("unexpected argument '1'")),
+        ("s.toml --steps=0", phrase!("expected --steps=1 to --steps=1")),
+        ("s.toml --steps=2", phrase!("the trade has no epoch 2")),
+        ("s.toml --steps --html s.toml", phrase!("nothing was written")),
+        ("s.toml --steps", phrase!("choose an epoch, as in --steps=1")),
     ] {
         assert_contains(&folder.run(&format!("exhaust {args}"), 2), &[message]);
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use phrases::phrase;
 use serde_json::Value;
 
 use crate::folder::{Folder, SMALL_TRADE, assert_contains};
@@ -91,12 +92,12 @@ fn a_point_with_one_seed_equals_its_scenario_and_unmet_expectations_are_counted(
     let options = "s.toml --nodes 1 --parameter timeout=400 --parameter crash=";
     for jobs in [1, 2] {
         let text = folder.run(&format!("sweep {options}1450ms,1s --jobs {jobs} --out {jobs}"), 0);
-        assert_contains(&text, &["not met in 2 runs", "election_max_ms = 400"]);
+        assert_contains(&text, &[phrase!("not met in 2 runs"), "election_max_ms = 400"]);
     }
     assert_eq!(folder.read("1/sweep.csv"), folder.read("2/sweep.csv"));
     assert_contains(
         &folder.read("1/sweep.svg"),
-        &[">crash<", ">1450ms<", "Outage, ms"],
+        &[">crash<", ">1450ms<", phrase!("Outage, ms")],
     );
 
     let single = folder.json(&format!("scenario {options}1450ms"), 1);
@@ -133,7 +134,10 @@ fn a_sweep_has_what_the_corrections_changed() {
     let keys = "duration = '3s'
         fault = [{ at = '700ms', do = 'transfer', node = 1 }, { at = '950ms', do = 'pause', node = 2, for = '1s' }]";
     let folder = Folder::with(&[("s.toml", &format!("{trade}{keys}"))]);
-    assert_contains(&folder.run("sweep s.toml", 0), &["final seal, ms", "corrected"]);
+    assert_contains(
+        &folder.run("sweep s.toml", 0),
+        &[phrase!("final seal, ms"), "corrected"],
+    );
 
     // The first seal lacks the buyer's 500 Wh, which cost 10 ct.
     let run = &table(&folder, "s-sweep/sweep.csv")[0];
@@ -157,7 +161,7 @@ fn a_violation_fails_the_sweep_and_removes_earlier_results() {
 
     assert_contains(
         &folder.run("sweep s.toml --nodes 1", 1),
-        &["FAILED: ", " replay s.toml "],
+        &[phrase!("FAILED: "), " replay s.toml "],
     );
     assert!(!folder.path("s-sweep/summary.csv").exists());
 }
@@ -169,18 +173,30 @@ fn mistakes_are_refused_before_the_first_run() {
         ("busy.toml", "title = 't'\ntest_writes = true"),
     ]);
     for (args, message) in [
-        ("sweep s.toml --parameter crash=1s,9s", "after the end"),
-        ("sweep s.toml --parameter timeout=400,20000", "at most 10000"),
-        ("sweep s.toml --grace 15m", "has no [community]"),
-        ("sweep long-lines --nodes 2,3", "expected one from 1 to 2"),
-        ("sweep isolated-leader", "has no trade"),
-        ("scenario busy.toml", "busy.toml:2: `test_writes` needs a trade"),
-        ("chaos s.toml --nodes 5 --parameter line=1", "unknown parameter"),
+        ("sweep s.toml --parameter crash=1s,9s", phrase!("after the end")),
+        (
+            "sweep s.toml --parameter timeout=400,20000",
+            phrase!("at most 10000"),
+        ),
+        ("sweep s.toml --grace 15m", phrase!("has no [community]")),
+        (
+            "sweep long-lines --nodes 2,3",
+            phrase!("expected one from 1 to 2"),
+        ),
+        ("sweep isolated-leader", phrase!("has no trade")),
+        (
+            "scenario busy.toml",
+            phrase!("busy.toml:2: `test_writes` needs a trade"),
+        ),
+        (
+            "chaos s.toml --nodes 5 --parameter line=1",
+            phrase!("unknown parameter"),
+        ),
         (
             "explore s.toml --seeds 0..1 --parameter line=1",
-            "unknown parameter",
+            phrase!("unknown parameter"),
         ),
-        ("exhaust s.toml --parameter line=1", "unknown parameter"),
+        ("exhaust s.toml --parameter line=1", phrase!("unknown parameter")),
     ] {
         assert_contains(&folder.run(args, 2), &[message]);
     }

@@ -1,5 +1,6 @@
 //! Runs report their availability, and take a cluster file's timing.
 
+use phrases::phrase;
 use serde_json::json;
 
 use crate::folder::{Folder, assert_contains};
@@ -94,7 +95,10 @@ fn gate_a_longer_election_timeout_lengthens_the_outage_and_the_page_has_a_file_t
     );
     assert_contains(
         &result["notes"].to_string(),
-        &["It ignores epoch_ms, [seal] and [[node]].", "allow 300 %"],
+        &[
+            phrase!("It ignores epoch_ms, [seal] and [[node]]."),
+            phrase!("allow 300 %"),
+        ],
     );
 
     let page = folder.read("run.html");
@@ -118,7 +122,11 @@ fn exhaust_takes_the_voters_and_the_timing_and_writes_both_into_a_failure() {
     ]);
     assert_contains(
         &folder.run("exhaust s.toml --cluster c.toml --only intact", 1),
-        &["of 4 voters", "lasted 25s", "agreement not checked in 1 of 1"],
+        &[
+            phrase!("of 4 voters"),
+            phrase!("lasted 25s"),
+            phrase!("agreement not checked in 1 of 1"),
+        ],
     );
     let file = folder.read("failed-topologies/4-voters-intact.toml");
     assert_contains(&file, &["election_max_ms = 565", "directory = \"..\""]);
@@ -133,11 +141,14 @@ fn a_cluster_file_that_cannot_apply_is_refused() {
     for (args, message) in [
         (
             "exhaust --cluster two.toml",
-            "number of nodes is 2; expected 3 to 5",
+            phrase!("number of nodes is 2; expected 3 to 5"),
         ),
-        ("exhaust --cluster none.toml", "none.toml: can't read"),
+        ("exhaust --cluster none.toml", phrase!("none.toml: can't read")),
         ("scenario ppa-partition --cluster fast.toml", "fast.toml:2"),
-        ("scenario outage --cluster two.toml", "without a [community]"),
+        (
+            "scenario outage --cluster two.toml",
+            phrase!("without a [community]"),
+        ),
     ] {
         assert_contains(&folder.run(args, 2), &[message]);
     }

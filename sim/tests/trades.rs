@@ -1,6 +1,7 @@
 //! A scenario's own PPAs and those of the probes trade in merit order, and the reports say whether the nodes
 //! agree on those trades.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use crate::folder::{Folder, assert_contains};
@@ -57,13 +58,15 @@ fn the_example_trades_in_merit_order_and_the_cut_off_leader_catches_up() {
     );
     assert!(after == [after[0]; 3] && after[0] >= during[1], "{fault}");
     assert_eq!(delivered(&agreement["at_end"]), [6_400; 3]);
-    assert_contains(&folder.read("events.log"), &["no majority answers"]);
+    assert_contains(&folder.read("events.log"), &[phrase!("no majority answers")]);
     assert_contains(
         &folder.read("run.html"),
         &[
-            ">n1 has 2.2 kWh<",
-            ">n2 and n3 have 5.4 kWh<",
-            "bake: the first seals delivered 2800 Wh for 0.42, which was corrected to 1600 Wh for 0.24",
+            phrase!(">n1 has 2.2 kWh<"),
+            phrase!(">n2 and n3 have 5.4 kWh<"),
+            phrase!(
+                "bake: the first seals delivered 2800 Wh for 0.42, which was corrected to 1600 Wh for 0.24"
+            ),
             "<details><summary><h2>Timeline",
         ],
     );
@@ -87,14 +90,14 @@ fn changes_apply_from_their_epochs_and_a_wrong_amount_fails() {
     assert_contains(
         &folder.run("scenario s.toml --html run.html", 1),
         &[
-            "✗ bill of <ann> is 0.14: 1 node billed 0.13",
-            "epoch 4 was first sealed before",
-            "FAILED: 3 of 4 expectations met",
+            phrase!("✗ bill of <ann> is 0.14: 1 node billed 0.13"),
+            phrase!("epoch 4 was first sealed before"),
+            phrase!("FAILED: 3 of 4 expectations met"),
         ],
     );
 
     let page = folder.read("run.html");
-    assert!(page.contains("<details open><summary><h2>Timeline") && !page.contains("<ann>"));
+    assert!(page.says(phrase!("<details open><summary><h2>Timeline")) && !page.contains("<ann>"));
 }
 
 #[test]
@@ -106,7 +109,7 @@ fn gate_exhaust_keeps_the_trade_and_its_expectations() {
     )]);
     assert_contains(
         &folder.run("exhaust s.toml --nodes 3 --only cut12-cut13", 1),
-        &["bill of pv is 0: 3 nodes billed -0.13"],
+        &[phrase!("bill of pv is 0: 3 nodes billed -0.13")],
     );
     assert_contains(
         &folder.read("failed-topologies/3-voters-cut12-cut13.toml"),
@@ -125,7 +128,9 @@ fn real_processes_refuse_what_only_the_simulator_can_do_before_they_start() {
     let folder = Folder::with(&[("s.toml", &format!("{CHANGING}{keys}"))]);
     assert_contains(
         &folder.run("chaos s.toml --data data", 2),
-        &["`rough`, a `packet-loss` that isn't a whole percentage and the fault `hang-disk`."],
+        &[phrase!(
+            "`rough`, a `packet-loss` that isn't a whole percentage and the fault `hang-disk`."
+        )],
     );
     assert_contains(&folder.run("chaos outage --data data", 2), &["`[community]`"]);
     assert!(!folder.path("data").exists());
@@ -140,11 +145,11 @@ fn gate_exhaust_says_what_it_compared_and_names_its_worst_run() {
         assert_contains(
             &report,
             &[
-                "PPAs delivered energy while the faults lasted in 1 of 1 topology",
-                " seals compared between nodes",
-                " deliveries compared with the oracle",
-                "the nodes agree in 1 of 1 topology",
-                " s, in cut12-cut13",
+                phrase!("PPAs delivered energy while the faults lasted in 1 of 1 topology"),
+                phrase!(" seals compared between nodes"),
+                phrase!(" deliveries compared with the oracle"),
+                phrase!("the nodes agree in 1 of 1 topology"),
+                phrase!(" s, in cut12-cut13"),
             ],
         );
     }
@@ -153,14 +158,17 @@ fn gate_exhaust_says_what_it_compared_and_names_its_worst_run() {
 #[test]
 fn a_file_takes_precedence_over_an_example_and_an_unknown_name_points_to_the_list() {
     let folder = Folder::with(&[("ppa-partition", "nodes = 10")]);
-    assert_contains(&folder.run("scenario ppa-partition", 2), &["`nodes` is 10"]);
+    assert_contains(
+        &folder.run("scenario ppa-partition", 2),
+        &[phrase!("`nodes` is 10")],
+    );
     assert_contains(
         &folder.run("scenario ppa", 2),
-        &["no such file or example", "--example`"],
+        &[phrase!("no such file or example"), "--example`"],
     );
     assert_contains(
         &folder.run("--example", 0),
-        &["Start with these:\n  ppa-partition "],
+        &[phrase!("Start with these:\n  ppa-partition ")],
     );
 }
 
@@ -177,7 +185,7 @@ fn the_lesson_serves_its_buyers_in_merit_order_and_shows_the_statements() {
   seller1     → buyer3      100 Wh  contract
   bigbalancer → seller1     100 Wh  counter
   seller1     → bigbalancer 500 Wh  residual\n\n",
-            "5 of 5 expectations met",
+            phrase!("5 of 5 expectations met"),
         ],
     );
 }
@@ -192,8 +200,8 @@ fn a_wrong_node_is_honest_until_its_time_and_the_report_explains_the_rest() {
     assert_contains(
         &Folder::with(&[("s.toml", scenario)]).run("scenario s.toml", 0),
         &[
-            "n2 raised an alarm at 2.",
-            "0 Wh to ann for 0.00, because pv never feeds in",
+            phrase!("n2 raised an alarm at 2."),
+            phrase!("0 Wh to ann for 0.00, because pv never feeds in"),
         ],
     );
 }

@@ -1,5 +1,6 @@
 //! A node that computes wrongly is shown as such, and too many unsound nodes break no guarantee.
 
+use phrases::phrase;
 use serde_json::{Value, json};
 
 use crate::folder::{Folder, assert_contains};
@@ -42,9 +43,9 @@ fn a_wrong_node_is_set_apart_from_its_alarm_on() {
     assert_contains(
         &folder.read("s.html"),
         &[
-            ">alarm on n3: its actors disagree with its ledger, and it has stopped signing</text>",
-            "<title>n3: alarm, not signing</title>",
-            ", ALARM, not signing</td>",
+            phrase!(">alarm on n3: its actors disagree with its ledger, and it has stopped signing</text>"),
+            phrase!("<title>n3: alarm, not signing</title>"),
+            phrase!(", ALARM, not signing</td>"),
         ],
     );
 }
@@ -57,7 +58,10 @@ fn gate_without_enough_signers_only_certificates_are_not_checked() {
         let result = folder.json("scenario s.toml", 1);
 
         assert_eq!(result["report"]["violations"], json!([]), "{fault}");
-        assert_contains(&result["verdict"].to_string(), &["the trade never got its bills"]);
+        assert_contains(
+            &result["verdict"].to_string(),
+            &[phrase!("the trade never got its bills")],
+        );
         assert_eq!(
             guarantee(&result, "recovery")["why"],
             "not checked: faults left 3 sound voters of 5, but a certificate needs 4"
@@ -80,7 +84,7 @@ fn gate_without_a_sound_majority_writes_are_not_checked_and_a_sweep_has_its_tabl
     );
 
     let printed = folder.run("sweep s.toml --out tables", 0);
-    assert_contains(&printed, &["the trade never got its bills"]);
+    assert_contains(&printed, &[phrase!("the trade never got its bills")]);
     assert_eq!(folder.read("tables/sweep.csv").lines().count(), 2);
 }
 

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 use sim::testing::{self, Detail, OutputArgs, Report, RunSpec};
 
@@ -70,7 +71,7 @@ fn gate_the_market_trades_in_a_development_cluster_and_between_parties() {
         ));
         let text = report.to_text(Detail::Full, true);
         assert!(
-            text.contains("✓ market") && text.contains("settlements of fills"),
+            text.says(phrase!("✓ market")) && text.says(phrase!("settlements of fills")),
             "{text}"
         );
         assert!(report.reached["a clearing with fills"] >= 2, "{text}");
@@ -85,8 +86,14 @@ fn every_service_is_used_under_the_newest_rules() {
     let report = run(include_str!("../planted/cases/services.toml"));
     assert_eq!((report.counts["rules"], report.counts["a month billed"]), (6, 2));
     let text = report.to_text(Detail::Full, true);
-    for part in ["✓ audit", "✓ billing", "✓ bills", "✓ events", "✓ readings"] {
-        assert!(text.contains(part), "`{part}` in {text}");
+    for part in [
+        phrase!("✓ audit"),
+        phrase!("✓ billing"),
+        phrase!("✓ bills"),
+        phrase!("✓ events"),
+        phrase!("✓ readings"),
+    ] {
+        assert!(text.says(part), "`{part}` in {text}");
     }
 }
 

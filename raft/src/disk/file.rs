@@ -374,6 +374,9 @@ impl DiskFile for OpenFile {
 
 #[cfg(test)]
 mod tests {
+
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     /// Uses targets that fail to sync: short of a power failure, only that error shows that a sync was
@@ -443,7 +446,7 @@ mod tests {
         write().await.expect("the file exists");
         fs::remove_file(dir.path().join("log")).expect("remove");
         let error = write().await.expect_err("the bytes are lost");
-        assert!(error.to_string().contains("log was deleted"), "{error}");
+        assert!(error.to_string().says(phrase!("log was deleted")), "{error}");
     }
 
     #[tokio::test(start_paused = true)]

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use phrases::{Says as _, phrase};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::handover::group;
@@ -225,7 +226,9 @@ async fn each_node_logs_a_new_leader_once_with_the_reason() {
         let (id, term) = (status.id, status.term);
         let end = format!("leader={id} term={term} previous={previous} reason=\"the previous {reason}\"");
         assert!(logged.iter().all(|line| line.ends_with(&end)), "{logged:#?}");
-        let own = logged.iter().filter(|line| line.contains("became the leader"));
+        let own = logged
+            .iter()
+            .filter(|line| line.says(phrase!("became the leader")));
         assert_eq!((logged.len(), own.count()), (nodes, 1), "{logged:#?}");
     };
     assert_eq!(replicas[0].transfer_leader(Some(2)).await, Ok(2));

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use phrases::{Says as _, phrase};
 use tokio::time::sleep;
 
 use super::replica_faults::{founded, write};
@@ -29,7 +30,7 @@ async fn assert_refused(leader: &Replica, to: Option<u64>, reason: &str) {
     let term = leader.status().term;
     let result = leader.transfer_leader(to).await;
     assert!(
-        matches!(&result, Err(ChangeError::Refused(why)) if why.contains(reason)),
+        matches!(&result, Err(ChangeError::Refused(why)) if why.says(reason)),
         "{result:?}"
     );
     write(&[leader], "still leading").await;
@@ -43,9 +44,9 @@ async fn only_a_voter_that_can_win_becomes_the_successor() {
     replicas[1].shutdown().await.expect("a healthy disk");
     cut(&links, &[(3, 4), (3, 5)]);
     replicas[3].withhold_snapshots();
-    assert_refused(&replicas[0], Some(2), "node 2 can't be reached").await;
-    assert_refused(&replicas[0], Some(3), "votes of nodes [2, 4, 5]").await;
-    assert_refused(&replicas[0], Some(4), "has reported a fault").await;
+    assert_refused(&replicas[0], Some(2), phrase!("node 2 can't be reached")).await;
+    assert_refused(&replicas[0], Some(3), phrase!("votes of nodes [2, 4, 5]")).await;
+    assert_refused(&replicas[0], Some(4), phrase!("has reported a fault")).await;
     assert_eq!(replicas[0].transfer_leader(None).await, Ok(5));
 }
 
@@ -54,9 +55,9 @@ async fn a_node_with_a_hung_disk_is_no_successor_and_its_vote_does_not_count() {
     let links = Links::default();
     let replicas = group(&links, 3).await;
     replicas[2].set_disk_hung(true);
-    assert_refused(&replicas[0], Some(3), "has a hung disk").await;
+    assert_refused(&replicas[0], Some(3), phrase!("has a hung disk")).await;
     replicas[0].set_disk_hung(true);
-    assert_refused(&replicas[0], None, "votes of nodes [1, 3]").await;
+    assert_refused(&replicas[0], None, phrase!("votes of nodes [1, 3]")).await;
     replicas[2].set_disk_hung(false);
     assert_eq!(replicas[0].transfer_leader(Some(3)).await, Ok(3));
 }
@@ -67,7 +68,7 @@ async fn an_undiallable_leader_stays_and_is_elected_again_if_its_successor_fails
     let replicas = group(&links, 3).await;
     replicas[2].shutdown().await.expect("a healthy disk");
     let undiallable = async {
-        assert_refused(&replicas[0], None, "votes of nodes [1, 3]").await;
+        assert_refused(&replicas[0], None, phrase!("votes of nodes [1, 3]")).await;
         let link = replicas[1].leader_link().await.expect("a leader");
         assert_eq!((link.leader, link.outbound, link.inbound), (1, false, true));
         // Bypass the successor check, as if the fault had begun just after it.

@@ -11,6 +11,7 @@ use futures::TryStreamExt as _;
 use openraft::EntryPayload as Kind;
 use openraft::storage::{IOFlushed, RaftLogReader, RaftLogStorage};
 use openraft::type_config::TypeConfigExt;
+use phrases::{Says as _, phrase};
 use tokio::time::timeout;
 
 use super::{Failure, Keep, MemoryDisk};
@@ -509,7 +510,7 @@ async fn a_flipped_bit_anywhere_is_harmless_or_reported_with_its_location() {
                 Err(error) => {
                     refused += 1;
                     assert!(
-                        error.to_string().contains(&format!("{path} at ")),
+                        error.to_string().says(phrase!("{path} at ", path)),
                         "no place in: {error}"
                     );
                 }

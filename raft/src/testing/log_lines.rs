@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use phrases::{Says as _, phrase};
 use tokio::time::sleep;
 use tracing::level_filters::LevelFilter;
 use tracing::subscriber::DefaultGuard;
@@ -57,7 +58,7 @@ impl Lines {
     /// Returns this crate's log lines since the last call.
     pub(super) fn take(&self) -> Vec<String> {
         let text = String::from_utf8(std::mem::take(&mut *self.0.lock())).expect("UTF-8");
-        let own = text.lines().filter(|line| line.contains(" raft::"));
+        let own = text.lines().filter(|line| line.says(phrase!(" raft::")));
         own.map(str::to_owned).collect()
     }
 }
@@ -87,7 +88,10 @@ async fn a_leader_without_a_majority_logs_one_warning() {
     }
     sleep(Duration::from_secs(60)).await;
     let told = lines.take();
-    let told: Vec<&String> = told.iter().filter(|line| line.contains("no majority")).collect();
+    let told: Vec<&String> = told
+        .iter()
+        .filter(|line| line.says(phrase!("no majority")))
+        .collect();
     assert_eq!(told.len(), 1, "{told:#?}");
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use phrases::{Says as _, phrase};
 use tokio::time::{sleep, timeout};
 
 use super::replica_faults::{TIMEOUT, config, leads, members, start_with, write};
@@ -226,7 +227,7 @@ async fn a_missing_snapshot_or_first_segment_is_refused() {
         disk.delete(&newest(&disk, part));
         let error = restart(&disk).await.err().expect("refused").to_string();
         assert!(
-            error.contains("is missing") && error.contains("put it back"),
+            error.says(phrase!("is missing")) && error.says(phrase!("put it back")),
             "{error}"
         );
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use phrases::{Says as _, phrase};
 use tokio::time::{Instant, sleep};
 
 use super::handover::group;
@@ -124,7 +125,7 @@ async fn a_leader_that_refuses_dials_is_not_taken_for_dead() {
     let suspicion = lines
         .take()
         .into_iter()
-        .find(|line| line.contains("leader refused"));
+        .find(|line| line.says(phrase!("leader refused")));
     assert_eq!(suspicion, None);
 }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use phrases::{Only, Says as _, phrase};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, duplex, split};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -158,11 +159,13 @@ async fn preferred_tls_connects_to_both_kinds_of_peers_and_required_tls_refuses_
     assert_eq!(preferred.plain_peers(), [2].into());
     assert_eq!(
         refusal(&replicas[1], 3).await,
-        "refused: node 3 requires TLS, which node 2 doesn't offer"
+        Only(phrase!(
+            "refused: node 3 requires TLS, which node 2 doesn't offer"
+        ))
     );
     assert_eq!(
         refusal(&replicas[2], 2).await,
-        "node 2 doesn't offer TLS, which this node requires"
+        Only(phrase!("node 2 doesn't offer TLS, which this node requires"))
     );
 }
 
@@ -175,20 +178,20 @@ async fn wrong_keys_are_refused_in_both_directions_logged_once_and_pin_no_disk()
     let forger = tls(9, &[1]);
     forger.pose_as(&Secret([2; 32]));
     for (impostor, reason) in [
-        (tls(9, &[1]), "which node 1 doesn't know as registered"),
-        (tls(3, &[1]), "which belongs to node 3"),
-        (tls(8, &[1]), "which is revoked"),
-        (forger, "invalid peer certificate: BadSignature"),
+        (tls(9, &[1]), phrase!("which node 1 doesn't know as registered")),
+        (tls(3, &[1]), phrase!("which belongs to node 3")),
+        (tls(8, &[1]), phrase!("which is revoked")),
+        (forger, phrase!("invalid peer certificate: BadSignature")),
     ] {
         let impostor = start(2, Some(&impostor), network.clone()).await;
         for _ in 0..5 {
             refusal(&impostor, 1).await;
             let error = refusal(&node, 2).await;
-            assert!(error.contains(reason), "{error}");
+            assert!(error.says(reason), "{error}");
         }
         impostor.shutdown().await.expect("no fault");
         let logged = lines.take();
-        let is_it = |line: &&String| line.contains("refused a connection") && line.contains(reason);
+        let is_it = |line: &&String| line.says(phrase!("refused a connection")) && line.says(reason);
         assert_eq!(logged.iter().filter(is_it).count(), 1, "{logged:#?}");
     }
     // The real node 2 has a different disk id than the impostors, and must still be accepted.
@@ -257,7 +260,7 @@ async fn a_removed_node_votes_on_its_removal_and_is_then_told_of_it() {
     sleep(Duration::from_secs(3)).await;
     assert_eq!(
         refusal(&replicas[1], 1).await,
-        "refused: node 2 was removed from the cluster"
+        Only(phrase!("refused: node 2 was removed from the cluster"))
     );
     assert_eq!(
         *replicas[1].rejections().borrow(),

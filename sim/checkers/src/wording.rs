@@ -128,6 +128,7 @@ fn json_or_absent(value: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
     use serde_json::json;
 
     use super::*;
@@ -137,7 +138,7 @@ mod tests {
         assert_eq!(counted(1, "log entr(ies)"), "1 log entry");
         assert_eq!(
             counted(2, "log entr(ies) and process(es)"),
-            "2 log entries and processes"
+            Only(phrase!("2 log entries and processes"))
         );
         assert_eq!(nodes(&[]), "no node");
         assert_eq!(nodes(&[4]), "n4");
@@ -151,11 +152,13 @@ mod tests {
         let changed = json!({"epoch": 5, "statements": [{"energy": 1}, {"energy": 3}]});
         assert_eq!(
             difference(&journal, &changed),
-            "statements[1].energy is 2 in the first and 3 in the second"
+            Only(phrase!(
+                "statements[1].energy is 2 in the first and 3 in the second"
+            ))
         );
         assert_eq!(
             difference(&json!([1]), &json!([1, 7])),
-            "[1] is absent in the first and 7 in the second"
+            Only(phrase!("[1] is absent in the first and 7 in the second"))
         );
     }
 }

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::wal::{self, Record};
+use phrases::{Only, Says as _, phrase};
 use raft::tap::MessageKind;
 use serde_json::Value;
 
@@ -318,12 +319,17 @@ fn the_view_is_true_with_a_cut_and_power_cuts() {
     assert!(deliveries.contains(&Delivery::NeverRead) && deliveries.contains(&Delivery::NoConnection));
 
     let timeline = run.timeline();
-    assert!(timeline.contains("grants; n1 can't be reached"), "{timeline}");
     assert!(
-        timeline.contains("\"Book 650 Wh of ann in epoch 3\"; the same request is committed as"),
+        timeline.says(phrase!("grants; n1 can't be reached")),
         "{timeline}"
     );
-    assert!(timeline.contains("which seals epoch 3 again"), "{timeline}");
+    assert!(
+        timeline.says(phrase!(
+            "\"Book 650 Wh of ann in epoch 3\"; the same request is committed as"
+        )),
+        "{timeline}"
+    );
+    assert!(timeline.says(phrase!("which seals epoch 3 again")), "{timeline}");
 }
 
 #[test]
@@ -345,8 +351,11 @@ fn the_view_is_true_with_call_backs_and_a_snapshot_that_replaces_uncommitted_ent
             .any(|request| request.to == 1 && request.read_ms().is_some())
     );
     let timeline = run.timeline();
-    assert!(timeline.contains("n1 installs a snapshot from n"), "{timeline}");
-    assert!(timeline.contains("n1 discards entr"), "{timeline}");
+    assert!(
+        timeline.says(phrase!("n1 installs a snapshot from n")),
+        "{timeline}"
+    );
+    assert!(timeline.says(phrase!("n1 discards entr")), "{timeline}");
 }
 
 #[test]
@@ -376,14 +385,16 @@ fn the_ledgers_refusals_are_shown_with_their_requests() {
     let entries = data["entries"].as_array().unwrap().iter();
     let mut refusals = BTreeSet::new();
     for part in entries.flat_map(|entry| entry["parts"].as_array().unwrap()) {
-        if text(&part["text"]).starts_with("Found the ledger") {
+        if text(&part["text"]).says_first(phrase!("Found the ledger")) {
             assert_eq!(part["remarks"], Value::Null);
         } else if text(&part["text"]).contains("`nobody-0`") {
             refusals.insert(text(&part["remarks"][0][1]));
         }
     }
     assert!(
-        refusals.contains("refused by the ledger: unknown_asset"),
+        refusals
+            .iter()
+            .any(|refusal| *refusal == Only(phrase!("refused by the ledger: unknown_asset"))),
         "{refusals:?}"
     );
 }
@@ -440,7 +451,7 @@ fn lying_disks_show_what_was_written_until_the_power_fails() {
     assert!(shown_log(&data, 2, 2_999).len() > 10);
     assert_eq!(shown_log(&data, 2, 3_000), Log::new());
     assert!(
-        run.timeline().contains("n2 has lost entries 0–"),
+        run.timeline().says(phrase!("n2 has lost entries 0–")),
         "{}",
         run.timeline()
     );
@@ -464,7 +475,7 @@ fn a_term_that_is_repeated_after_all_disks_were_lost_has_two_elections() {
         "no node stood twice: {nodes:?}"
     );
     assert_eq!(
-        run.timeline().matches("asks for votes in term 1:").count(),
+        run.timeline().times_said(phrase!("asks for votes in term 1:")),
         nodes.len(),
         "{}",
         run.timeline()

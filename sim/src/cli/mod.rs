@@ -171,6 +171,8 @@ pub fn main() -> ExitCode {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -194,7 +196,7 @@ mod tests {
         ] {
             let line = ["gridseal-sim"].iter().chain(arguments);
             let error = Cli::try_parse_from(line).err().expect("an error").to_string();
-            assert!(error.contains(" scenario 'my file.toml'`"), "{error}");
+            assert!(error.says(phrase!(" scenario 'my file.toml'`")), "{error}");
         }
     }
 }

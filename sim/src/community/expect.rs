@@ -210,6 +210,8 @@ impl Quantity {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -231,6 +233,6 @@ mod tests {
             assert_eq!(translate(sentence, &clock).unwrap().as_deref(), expected);
         }
         let error = translate("node 1 leads at 15:00", &clock).unwrap_err();
-        assert!(error.contains("expected 12:00 to 14:00"), "{error}");
+        assert!(error.says(phrase!("expected 12:00 to 14:00")), "{error}");
     }
 }

@@ -373,6 +373,8 @@ pub(crate) fn grace(epochs: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
     use crate::support::rng::Rng;
 
@@ -393,13 +395,13 @@ mod tests {
         );
         let noon = clock.between(720, 780).unwrap();
         assert_eq!((noon.epochs(), noon.at(720)), (1_048..1_052, Ok(6_000)));
-        assert!(noon.at(719).unwrap_err().contains("expected 12:00 to 13:00"));
+        assert!(noon.at(719).unwrap_err().says(phrase!("expected 12:00 to 13:00")));
     }
 
     #[test]
     fn daylight_saving_time_skips_or_repeats_an_hour() {
         let spring = day((0..120).chain(180..1_440));
-        assert!(spring.at(150).unwrap_err().contains("skips 02:30"));
+        assert!(spring.at(150).unwrap_err().says(phrase!("skips 02:30")));
         assert_eq!(spring.at(180), Ok(6_000 + 8 * 3_000));
         let autumn = day((0..180).chain(120..1_440));
         assert_eq!(autumn.at(120), Ok(6_000 + 8 * 3_000));
@@ -422,7 +424,7 @@ mod tests {
         assert!(
             late.at(60)
                 .unwrap_err()
-                .contains("expected day 2 01:00 to day 3 06:00")
+                .says(phrase!("expected day 2 01:00 to day 3 06:00"))
         );
         assert!(read_times("day 0 12:00").is_err() && read_times("day 12:00").is_err());
     }

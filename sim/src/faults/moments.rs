@@ -132,6 +132,8 @@ fn in_hours(ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
+
     use super::*;
 
     #[test]
@@ -166,7 +168,10 @@ mod tests {
                 "day 2 00:30 + 0.500 s"
             ]
         );
-        assert_eq!(moments.length(2_000), "2s (7m 30s on the community's clock)");
+        assert_eq!(
+            moments.length(2_000),
+            Only(phrase!("2s (7m 30s on the community's clock)"))
+        );
     }
 
     #[test]

@@ -125,6 +125,8 @@ impl Latency {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
+
     use super::*;
 
     #[test]
@@ -135,7 +137,9 @@ mod tests {
             polled
                 .line("certificates", &crate::faults::moments::Moments::default())
                 .unwrap(),
-            "certificates: median up to 100 ms, 95th percentile up to 200 ms, of 3; the nodes were polled every 100 ms"
+            Only(phrase!(
+                "certificates: median up to 100 ms, 95th percentile up to 200 ms, of 3; the nodes were polled every 100 ms"
+            ))
         );
     }
 
@@ -144,7 +148,9 @@ mod tests {
         let stalled = Distribution::new([8], 6);
         assert_eq!(
             stalled.line("certificates", &Moments::default()).unwrap(),
-            "certificates: median never, 95th percentile never, of 7, of which 6 never ended"
+            Only(phrase!(
+                "certificates: median never, 95th percentile never, of 7, of which 6 never ended"
+            ))
         );
 
         let pooled = Distribution::pooled([stalled, Distribution::new(1..=7, 0)].iter());

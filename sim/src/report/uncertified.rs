@@ -106,6 +106,8 @@ pub(super) fn lack_of_signers(events: &[Event], at_ms: u64) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
     use crate::report::test_events::{newest_block, topology};
 
@@ -121,7 +123,7 @@ mod tests {
         assert!(
             lack_of_signers(&events, 201)
                 .unwrap()
-                .ends_with("only 3 could work together")
+                .says_last(phrase!("only 3 could work together"))
         );
     }
 

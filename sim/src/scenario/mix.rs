@@ -377,6 +377,8 @@ impl Mix {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
     use crate::scenario::RunSpec;
 
@@ -421,31 +423,31 @@ mod tests {
         assert!(!listed.mix.adopts_first(listed.rules));
 
         for (text, line, message) in [
-            ("rules = 7", 2, "`rules` is 7; expected 1 to 6"),
+            ("rules = 7", 2, phrase!("`rules` is 7; expected 1 to 6")),
             (
                 "rules = 1\nparties = true",
                 2,
-                "a cluster with `parties` has rules 3",
+                phrase!("a cluster with `parties` has rules 3"),
             ),
             (
                 "rules = 2\n[workload]\nsettle = 1\nbilling = 1",
                 3,
-                "`billing` needs newer rules",
+                phrase!("`billing` needs newer rules"),
             ),
             (
                 "rules = 4\n[workload]\nsettle = 1\nforward = 1",
                 3,
-                "remove `rules`",
+                phrase!("remove `rules`"),
             ),
             (
                 "rules = 1\n[workload]\nsettle = 1\nmarket = 1",
                 3,
-                "`market` needs newer",
+                phrase!("`market` needs newer"),
             ),
-            ("[workload]\nbills = 1", 2, "at least one of settle"),
+            ("[workload]\nbills = 1", 2, phrase!("at least one of settle")),
         ] {
             let error = parse(text).unwrap_err();
-            assert!(error.line == line && error.what.contains(message), "{error}");
+            assert!(error.line == line && error.what.says(message), "{error}");
         }
     }
 }

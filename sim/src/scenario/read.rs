@@ -572,77 +572,88 @@ fn is_operation_key(key: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
     fn errors_give_the_file_the_line_and_the_expected_value() {
         for (text, line, message) in [
-            ("title = 7", 1, "expected a string"),
+            ("title = 7", 1, phrase!("expected a string")),
             (
                 "title = \"x\"\nnode = 3",
                 2,
-                "unknown field `node`, expected one of",
+                phrase!("unknown field `node`, expected one of"),
             ),
-            ("title = \"x\"\nnodes = 10", 2, "expected 1 to 9"),
+            ("title = \"x\"\nnodes = 10", 2, phrase!("expected 1 to 9")),
             (
                 "title = \"x\"\n\nduration = \"30\"",
                 3,
-                "expected a time from `1s` to `24h`",
+                phrase!("expected a time from `1s` to `24h`"),
             ),
             (
                 "title = \"x\"\nexpect = [\n  \"alarm on node 3\",\n  \"luck\",\n]",
                 4,
-                "expected one of",
+                phrase!("expected one of"),
             ),
             (
                 "title = \"x\"\n[[fault]]\nat = \"1s\"\ndo = \"fire\"",
                 2,
-                "The common faults are partition",
+                phrase!("The common faults are partition"),
             ),
             (
                 "title = \"x\"\n[[fault]]\nat = \"31s\"\ndo = \"ring\"",
                 2,
-                "after the end",
+                phrase!("after the end"),
             ),
             (
                 "title = \"x\"\n[[fault]]\nat = \"9s\"\ndo = \"kill\"\nnode = 1\nfor = \"30s\"",
                 2,
-                "`kill` ends at 39s, after the end",
+                phrase!("`kill` ends at 39s, after the end"),
             ),
             (
                 "title = \"x\"\nexpect = [\"node 1 leads at 1h\"]",
                 2,
-                "expected a time before `duration`, 30s",
+                phrase!("expected a time before `duration`, 30s"),
             ),
             (
                 "title = \"x\"\nmute = [\"first\"]",
                 2,
-                "expected the form `c1-17`",
+                phrase!("expected the form `c1-17`"),
             ),
             (
                 "title = \"x\"\nprobes_from = \"30s\"",
                 2,
-                "expected a time before `duration`, 30s",
+                phrase!("expected a time before `duration`, 30s"),
             ),
-            ("title = \"x\"\nduration = 30", 2, "expected a duration such as"),
+            (
+                "title = \"x\"\nduration = 30",
+                2,
+                phrase!("expected a duration such as"),
+            ),
             (
                 "title = \"x\"\n[workload]\nsettle = 0",
                 2,
-                "at least one of settle",
+                phrase!("at least one of settle"),
             ),
             (
                 "title = \"x\"\ncorrupt = [{ node = 6, from_entry = 1 }]",
                 2,
-                "expected one from 1 to 5",
+                phrase!("expected one from 1 to 5"),
             ),
             (
                 "title = 'x'\nexpect = ['final seals within 2s']",
                 2,
-                "needs a trade",
+                phrase!("needs a trade"),
             ),
-            ("title = 'x'\ndrawn = 'kill'", 2, "or a list of faults"),
-            ("title = 'x'\ndrawn = ['kill', 'kil']", 2, "`kil` is not a fault"),
-            ("title = 'x'\ndrawn = ['heal']", 2, "can't draw `heal`"),
+            ("title = 'x'\ndrawn = 'kill'", 2, phrase!("or a list of faults")),
+            (
+                "title = 'x'\ndrawn = ['kill', 'kil']",
+                2,
+                phrase!("`kil` is not a fault"),
+            ),
+            ("title = 'x'\ndrawn = ['heal']", 2, phrase!("can't draw `heal`")),
             ("title = \"x\nnodes = 3", 1, ""),
         ] {
             let error = RunSpec::parse("my.toml", text).unwrap_err();
@@ -651,7 +662,7 @@ mod tests {
                 ("my.toml", line),
                 "{text}\n{error}"
             );
-            assert!(error.to_string().contains(message), "{text}\n{error}");
+            assert!(error.to_string().says(message), "{text}\n{error}");
         }
     }
 
@@ -707,7 +718,10 @@ mod tests {
         ] {
             let with = |limit: &str| template.replace("TIME", limit);
             let refusal = parse(DAY, &with("97s")).unwrap_err();
-            assert!(refusal.ends_with("or add `on the day's clock`"), "{refusal}");
+            assert!(
+                refusal.says_last(phrase!("or add `on the day's clock`")),
+                "{refusal}"
+            );
             assert!(parse(DAY, &with("96999ms")).is_ok() && parse("", &with("1h")).is_ok());
 
             for clock in ["day", "community"] {
@@ -716,11 +730,15 @@ mod tests {
                 assert_eq!(case.expect[0].to_string(), on_clock("15m"));
                 assert_eq!(case.to_toml(), parse(DAY, &with("1s")).unwrap().to_toml());
 
-                assert!(parse(DAY, &on_clock("25h")).unwrap_err().ends_with("shorten it"));
+                assert!(
+                    parse(DAY, &on_clock("25h"))
+                        .unwrap_err()
+                        .says_last(phrase!("shorten it"))
+                );
                 assert!(
                     parse("", &on_clock("15m"))
                         .unwrap_err()
-                        .contains("needs the scenario's day")
+                        .says(phrase!("needs the scenario's day"))
                 );
             }
         }

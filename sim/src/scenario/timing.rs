@@ -224,6 +224,9 @@ impl ClusterFile {
 
 #[cfg(test)]
 mod tests {
+
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     fn parse(keys: &str) -> Result<RunSpec, String> {
@@ -261,20 +264,23 @@ mod tests {
     #[test]
     fn invalid_timing_is_refused_with_its_line() {
         for (keys, parts) in [
-            ("network = 'dsl'", ["s.toml:2: ", "`lan` or `wan`"]),
-            ("\n[timing]\nheartbeat_ms = 200", ["s.toml:3: ", "two heartbeats"]),
+            ("network = 'dsl'", ["s.toml:2: ", phrase!("`lan` or `wan`")]),
+            (
+                "\n[timing]\nheartbeat_ms = 200",
+                ["s.toml:3: ", phrase!("two heartbeats")],
+            ),
             (
                 "[timing]\nheartbeat = 20",
-                ["s.toml:2: ", "unknown field `heartbeat`"],
+                ["s.toml:2: ", phrase!("unknown field `heartbeat`")],
             ),
             ("timing = 5", ["s.toml:2: ", "`timing`"]),
             (
                 "[timing]\nelection_max_ms = 10001",
-                ["s.toml:2: ", "at most 10000"],
+                ["s.toml:2: ", phrase!("at most 10000")],
             ),
         ] {
             let error = parse(keys).unwrap_err();
-            assert!(parts.iter().all(|part| error.contains(part)), "{error}");
+            assert!(parts.iter().all(|part| error.says(part)), "{error}");
         }
     }
 

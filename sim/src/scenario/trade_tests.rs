@@ -1,5 +1,7 @@
 //! Tests how scenario files with a trade are read and written.
 
+use phrases::{Says as _, phrase};
+
 use super::RunSpec;
 use super::settings::NodeSettings;
 use crate::support::rng::Rng;
@@ -64,52 +66,62 @@ fn test_writes_follow_the_expectation_unless_the_key_is_given_and_outlast_shrink
 fn a_mistake_gets_its_line_and_a_suggestion() {
     let reordering = r#"from_epoch = 7, order = ["bake", "wash"]"#;
     for (right, wrong, line, suggestion) in [
-        ("nodes = 3", "clients = 2", 2, "remove `clients`"),
-        ("nodes = 3", "parties = true", 2, "remove `parties`"),
-        ("nodes = 3", "rules = 2", 2, "rules 3 or later"),
+        ("nodes = 3", "clients = 2", 2, phrase!("remove `clients`")),
+        ("nodes = 3", "parties = true", 2, phrase!("remove `parties`")),
+        ("nodes = 3", "rules = 2", 2, phrase!("rules 3 or later")),
         (
             "nodes = 3",
             "settings = 'real'",
             2,
             "`default`, `drawn`, `archiving`",
         ),
-        ("nodes = 3", "nodes = 2", 7, "from 1 to 2"),
-        ("12s", "11m", 3, "at most `10m`"),
+        ("nodes = 3", "nodes = 2", 7, phrase!("from 1 to 2")),
+        ("12s", "11m", 3, phrase!("at most `10m`")),
         ("nodes = 3", "trade_from = '4s'", 5, "`duration = \"13s\"`"),
-        ("wh = 700", "wh = [700]", 6, "an earlier meter has 8"),
-        ("wh = 700", "wh = 0.7", 6, "whole watt-hours"),
-        ("bakery", "laundry", 7, "is taken"),
-        ("bakery", "final-checks", 7, "is taken"),
-        ("bakery", "bakery ", 7, "write \"bakery\""),
+        ("wh = 700", "wh = [700]", 6, phrase!("an earlier meter has 8")),
+        ("wh = 700", "wh = 0.7", 6, phrase!("whole watt-hours")),
+        ("bakery", "laundry", 7, phrase!("is taken")),
+        ("bakery", "final-checks", 7, phrase!("is taken")),
+        ("bakery", "bakery ", 7, phrase!("write \"bakery\"")),
         (
             "buyer = \"laundry",
             "buyer = \"luandry",
             10,
-            "did you mean \"laundry\"?",
+            phrase!("did you mean \"laundry\"?"),
         ),
-        ("buyer = \"laundry", "buyer = \"roof", 10, "two meters"),
-        ("\"1kWh\"", "1", 10, "with a unit"),
-        ("\"20ct\"", "0.2", 10, "such as \"20ct\""),
-        ("\"20ct\"", "'20ct', energy_total = 2", 10, "`energy_total` is 2"),
-        ("\"bake\"", "'wash@2'", 11, "marks the versions"),
-        ("from_epoch = 5, ", "", 14, "expected 1 to 8"),
-        ("from_epoch = 5", "from_epoch = 0", 14, "expected 1 to 8"),
-        ("\"5s\"", "'12s'", 14, "before `duration`"),
-        ("\"24ct\"", "'24ct', end = true", 14, "does one thing"),
-        ("[\"bake\"", "['wash'", 15, "each PPA once"),
-        ("[\"bake\"", "['sun'", 15, "the file has wash and bake"),
+        ("buyer = \"laundry", "buyer = \"roof", 10, phrase!("two meters")),
+        ("\"1kWh\"", "1", 10, phrase!("with a unit")),
+        ("\"20ct\"", "0.2", 10, phrase!("such as \"20ct\"")),
+        (
+            "\"20ct\"",
+            "'20ct', energy_total = 2",
+            10,
+            phrase!("`energy_total` is 2"),
+        ),
+        ("\"bake\"", "'wash@2'", 11, phrase!("marks the versions")),
+        ("from_epoch = 5, ", "", 14, phrase!("expected 1 to 8")),
+        ("from_epoch = 5", "from_epoch = 0", 14, phrase!("expected 1 to 8")),
+        ("\"5s\"", "'12s'", 14, phrase!("before `duration`")),
+        ("\"24ct\"", "'24ct', end = true", 14, phrase!("does one thing")),
+        ("[\"bake\"", "['wash'", 15, phrase!("each PPA once")),
+        ("[\"bake\"", "['sun'", 15, phrase!("the file has wash and bake")),
         (
             reordering,
             "from_epoch = 4, ppa = 'wash', end = true",
             15,
-            "at least 5",
+            phrase!("at least 5"),
         ),
-        ("to bakery", "to bakry", 24, "did you mean \"roof to bakery\"?"),
-        ("0.86", "much", 25, "such as `0.96`"),
+        (
+            "to bakery",
+            "to bakry",
+            24,
+            phrase!("did you mean \"roof to bakery\"?"),
+        ),
+        ("0.86", "much", 25, phrase!("such as `0.96`")),
     ] {
         let error = RunSpec::parse("s.toml", &EXAMPLE.replacen(right, wrong, 1)).expect_err(wrong);
         assert!(
-            error.line == line && error.what.contains(suggestion),
+            error.line == line && error.what.says(suggestion),
             "{wrong}: {error}"
         );
     }
@@ -129,8 +141,8 @@ fn the_limits_allow_200_meters_and_ppas_for_100_epochs() {
     };
 
     assert_eq!(parse(200, "101s").unwrap().trade.unwrap().epochs, 100);
-    assert!(parse(200, "102s").unwrap_err().what.contains("at most 100"));
-    assert!(parse(201, "2s").unwrap_err().what.contains("at most 200"));
+    assert!(parse(200, "102s").unwrap_err().what.says(phrase!("at most 100")));
+    assert!(parse(201, "2s").unwrap_err().what.says(phrase!("at most 200")));
 }
 
 #[test]
@@ -178,61 +190,75 @@ fn upstreams_and_wrong_nodes_are_checked_and_written_back() {
         (
             "upstream = \"bigbalancer",
             "upstream = \"bigbalancr",
-            "did you mean",
+            phrase!("did you mean"),
         ),
         (
             "upstream = \"bigbalancer",
             "upstream = \"production1",
-            "its own upstream",
+            phrase!("its own upstream"),
         ),
         (
             "upstream = \"bigbalancer",
             "upstream = \"seller1",
-            "its own upstream",
+            phrase!("its own upstream"),
         ),
-        (", wh = -500", "", "`wh` is missing"),
-        (", node = 2", "", "`node` is missing"),
-        (", node = 2, wh = -500", "", "no meter has values"),
-        ("-500", "'-500Wh'", "without quotes"),
-        ("-500", "'hydro.csv'", "add `day = "),
-        ("-500", "-500, series = 'a'", "describe a meter file"),
-        ("\"2800ms\"", "'12:00'", "add `day = "),
-        ("nodes = 3", "day = 2025-07-01", "needs a `time_zone`"),
+        (", wh = -500", "", phrase!("`wh` is missing")),
+        (", node = 2", "", phrase!("`node` is missing")),
+        (", node = 2, wh = -500", "", phrase!("no meter has values")),
+        ("-500", "'-500Wh'", phrase!("without quotes")),
+        ("-500", "'hydro.csv'", phrase!("add `day = ")),
+        ("-500", "-500, series = 'a'", phrase!("describe a meter file")),
+        ("\"2800ms\"", "'12:00'", phrase!("add `day = ")),
+        ("nodes = 3", "day = 2025-07-01", phrase!("needs a `time_zone`")),
         (
             "nodes = 3",
             "day = 2025-07-01\ntime_zone = 'Vienna'",
-            "unknown time zone",
+            phrase!("unknown time zone"),
         ),
         (
             "nodes = 3",
             "day = 2025-07-01\ntime_zone = 'UTC'",
             "`duration = \"97s\"`",
         ),
-        ("'wrong', node = 3", "'wrong', node = 'leader'", "needs a node id"),
-        ("'wrong', node = 3", "'wrong', nodes = [3, 3]", "already"),
+        (
+            "'wrong', node = 3",
+            "'wrong', node = 'leader'",
+            phrase!("needs a node id"),
+        ),
+        ("'wrong', node = 3", "'wrong', nodes = [3, 3]", phrase!("already")),
     ] {
         let error = RunSpec::parse("s.toml", &with_wrong.replacen(right, wrong, 1)).expect_err(wrong);
-        assert!(error.what.contains(suggestion), "{wrong}: {error}");
+        assert!(error.what.says(suggestion), "{wrong}: {error}");
     }
 }
 
 #[test]
 fn a_ppa_without_deliveries_gets_the_reason_that_applies() {
     for (seller, buyer, terms, reason) in [
-        ("[5, 0]", "[5, 5]", "energy = '1Wh'", "pv never feeds in"),
+        ("[5, 0]", "[5, 5]", "energy = '1Wh'", phrase!("pv never feeds in")),
         (
             "[-5, 0]",
             "[0, -5]",
             "energy = '1Wh'",
-            "ann never draws energy, which",
+            phrase!("ann never draws energy, which"),
         ),
-        ("[-5, 0]", "[0, 5]", "energy = '1Wh'", "while pv offers some"),
-        ("[-5, 0]", "[5, 5]", "energy = '0Wh'", "is 0 in every epoch"),
+        (
+            "[-5, 0]",
+            "[0, 5]",
+            "energy = '1Wh'",
+            phrase!("while pv offers some"),
+        ),
+        (
+            "[-5, 0]",
+            "[5, 5]",
+            "energy = '0Wh'",
+            phrase!("is 0 in every epoch"),
+        ),
         (
             "[-5, 0]",
             "[0, 0]",
             "energy = '1Wh', delivery = 'as_available'",
-            "other PPAs",
+            phrase!("other PPAs"),
         ),
     ] {
         let text = format!(
@@ -245,7 +271,7 @@ fn a_ppa_without_deliveries_gets_the_reason_that_applies() {
             .trade
             .unwrap()
             .why_nothing(0);
-        assert!(why.contains(reason), "{text}: {why}");
+        assert!(why.says(reason), "{text}: {why}");
     }
 }
 
@@ -299,7 +325,7 @@ fn only_a_plants_night_may_be_missing() {
             .sources
             .notes
             .concat()
-            .contains("40 quarter-hours missing")
+            .says(phrase!("40 quarter-hours missing"))
     );
     let wh = values(plant);
     assert_eq!(
@@ -312,18 +338,18 @@ fn only_a_plants_night_may_be_missing() {
         (
             "production (Wh)",
             (6..9).chain(10..20).collect(),
-            "4 quarter-hours missing, 1 July 09:00–10:00",
+            phrase!("4 quarter-hours missing, 1 July 09:00–10:00"),
         ),
         ("production (Wh)", (0..20).collect(), "1 July 20:00"),
         ("production (Wh)", (4..11).collect(), "1 July 11:00"),
         ("production (Wh)", (10..14).collect(), "1 July 00:00–10:00"),
     ] {
         let error = read(heading, hours).unwrap_err();
-        assert!(error.contains(time), "{error}");
+        assert!(error.says(time), "{error}");
     }
 
     let other_day = with_file("2025-07-02", &hourly("production (Wh)", &["{}"], 6..20), "", "");
-    assert!(other_day.unwrap_err().contains("96 quarter-hours missing"));
+    assert!(other_day.unwrap_err().says(phrase!("96 quarter-hours missing")));
 }
 
 #[test]
@@ -346,19 +372,19 @@ fn a_meter_chooses_its_series_and_answers_the_readers_questions() {
         );
     }
     for (file, fields, advice) in [
-        (&meters, "", "`series`: \"A\", \"B\""),
-        (&meters, "series = 'C'", "no series \"C\""),
+        (&meters, "", phrase!("`series`: \"A\", \"B\"")),
+        (&meters, "series = 'C'", phrase!("no series \"C\"")),
         (&no_unit, "", "`layout`"),
-        (&no_unit, "layout = 'none.toml'", "can't read"),
+        (&no_unit, "layout = 'none.toml'", phrase!("can't read")),
         (
             &no_unit,
             "layout = { unit = 'MWh' }, series = 5",
-            "expected a string",
+            phrase!("expected a string"),
         ),
-        (&columns.replace("05:00,", "05:00,x"), "", "line 7"),
+        (&columns.replace("05:00,", "05:00,x"), "", phrase!("line 7")),
     ] {
         let error = with_file("2025-07-01", file, fields, "").unwrap_err();
-        assert!(error.contains(advice), "{fields}: {error}");
+        assert!(error.says(advice), "{fields}: {error}");
     }
 }
 
@@ -420,14 +446,19 @@ fn a_pool_is_saved_as_it_was_read_and_nothing_splits_or_overbooks_it() {
 
     let order = "change = [{ at = '1s', node = 1, from_epoch = 2, order = ['ppa-2'] }]";
     for (first, second, rest, expected) in [
-        (", share = '60%'", "", "", "two pools"),
-        ("", ", share = '60%'", "", "two pools"),
-        (", share = '60%'", ", share = '41%'", "", "add up to 101 %"),
-        (", share = 0.6", "", "", "such as 60%"),
-        ("", "", order, "would split the pool"),
+        (", share = '60%'", "", "", phrase!("two pools")),
+        ("", ", share = '60%'", "", phrase!("two pools")),
+        (
+            ", share = '60%'",
+            ", share = '41%'",
+            "",
+            phrase!("add up to 101 %"),
+        ),
+        (", share = 0.6", "", "", phrase!("such as 60%")),
+        ("", "", order, phrase!("would split the pool")),
     ] {
         let mistake = parse(first, second, rest).unwrap_err().what;
-        assert!(mistake.contains(expected), "{mistake}");
+        assert!(mistake.says(expected), "{mistake}");
     }
 }
 

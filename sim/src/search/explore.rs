@@ -293,6 +293,8 @@ fn progress(exploration: &Exploration, total: usize, wall_s: f64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -371,7 +373,10 @@ mod tests {
         timed_out.add(5, outcome([].into_iter(), &[Checker::TheRun]));
         timed_out.finish(&[], 1.0);
         let text = timed_out.to_string();
-        assert!(!timed_out.ok && text.contains("1 seeds did not finish"), "{text}");
+        assert!(
+            !timed_out.ok && text.says(phrase!("1 seeds did not finish")),
+            "{text}"
+        );
         assert!(
             !text.contains("shrink"),
             "a seed that timed out can't be shrunk: {text}"

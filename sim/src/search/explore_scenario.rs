@@ -242,6 +242,8 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -249,7 +251,7 @@ mod tests {
         let text = "day = 2025-05-06\ntime_zone = 'UTC'\nmeter = [{ name = 'pv', node = 1, wh = -5 }]
             expect = ['writes resume within 1m']";
         let summary = Summary::new(&RunSpec::parse("s.toml", text).unwrap()).to_string();
-        assert!(summary.contains("60s (15h on the day's clock)"), "{summary}");
+        assert!(summary.says(phrase!("60s (15h on the day's clock)")), "{summary}");
     }
 
     #[test]

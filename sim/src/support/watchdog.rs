@@ -102,6 +102,8 @@ fn report(seed: u64, at_ms: u64, machine: u64, json: bool) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -115,8 +117,8 @@ mod tests {
         assert!(
             outcome.violations[0]
                 .what
-                .starts_with("n3 has blocked the thread")
+                .says_first(phrase!("n3 has blocked the thread"))
         );
-        assert!(report(7, 1_500, 0, false).contains("client has blocked the thread"));
+        assert!(report(7, 1_500, 0, false).says(phrase!("client has blocked the thread")));
     }
 }

@@ -1,5 +1,7 @@
 //! A run's output never replaces its input, or any other file of the user's.
 
+use phrases::{Says as _, phrase};
+
 use super::{COMMUNITY, Folder, SCENARIO};
 
 const CLUSTER: &str = "[[node]]\nid = 1\napi = '127.0.0.1:3000'\npeer = '127.0.0.1:4000'\n";
@@ -54,7 +56,7 @@ fn no_output_replaces_an_input() {
         "sweep old/.fault-free-runs/noon.toml --out old",
     ] {
         let said = folder.sim(line, 2);
-        assert!(said.contains("the run reads this file"), "{line}: {said}");
+        assert!(said.says(phrase!("the run reads this file")), "{line}: {said}");
         for (name, text) in inputs {
             assert!(folder.read(name) == text, "{line} changed {name}");
         }
@@ -86,7 +88,7 @@ fn only_an_earlier_runs_unedited_output_is_replaced() {
         "shrink bare.toml --out notes.txt",
     ] {
         let said = folder.sim(line, 2);
-        assert!(said.contains("which no run has written"), "{line}: {said}");
+        assert!(said.says(phrase!("which no run has written")), "{line}: {said}");
         for (name, text) in own {
             assert!(folder.read(name) == text, "{line} changed {name}");
         }
@@ -108,7 +110,10 @@ fn only_an_earlier_runs_unedited_output_is_replaced() {
 
         let said = folder.sim("scenario noon.toml --log trace --history requests", 2);
         assert!(
-            said.contains(&format!("{name}, which no run has written, or which was edited")),
+            said.says(phrase!(
+                "{name}, which no run has written, or which was edited",
+                name
+            )),
             "{said}"
         );
         assert_eq!(folder.read(name), edited);

@@ -1,5 +1,6 @@
 //! Scenarios in which the cluster clears the community's market. The Python package tests them with agents.
 
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 use study::{Replay, Study};
 
@@ -161,7 +162,11 @@ fn gate_a_partition_is_compared_with_a_run_without_it() {
             .read("out/fills.csv")
             .contains(",12:30,House_08,true,false,")
     );
-    assert!(folder.read("out/report.html").contains("<td>welfare, EUR</td>"));
+    assert!(
+        folder
+            .read("out/report.html")
+            .says(phrase!("<td>welfare, EUR</td>"))
+    );
 }
 
 #[test]
@@ -189,7 +194,7 @@ fn gate_a_sweep_shows_that_an_early_gate_clears_before_delivery_despite_a_blacko
     folder.write("noon.toml", &folder.read("noon.toml").replace("13:00", "13:30"));
     let output = folder.sim("sweep noon.toml --gate 45m,0m", 0);
     assert!(
-        output.contains("with the gate 45m, a fault ends after the last auction"),
+        output.says(phrase!("with the gate 45m, a fault ends after the last auction")),
         "{output}"
     );
     let table = folder.read("noon-sweep/sweep.csv");
@@ -206,7 +211,7 @@ fn gate_a_sweep_shows_that_an_early_gate_clears_before_delivery_despite_a_blacko
     assert!(
         folder
             .read("noon-sweep/sweep.svg")
-            .contains("gate before delivery")
+            .says(phrase!("gate before delivery"))
     );
 }
 
@@ -247,20 +252,30 @@ fn unsuitable_settings_are_refused_before_the_run() {
     const PROGRAM: &str = "[[program]]\nmember = 'House_02'\ncommand = ['true']\n";
     let twice = PROGRAM.repeat(2);
     for (valid, invalid, line, message) in [
-        ("'cluster'", "'nodes'", 11, "expected `study` or `cluster`"),
-        ("variant = \"market\"", "", 11, "has no auction"),
-        ("sharing = false", "", 11, "set `sharing = false`"),
+        (
+            "'cluster'",
+            "'nodes'",
+            11,
+            phrase!("expected `study` or `cluster`"),
+        ),
+        ("variant = \"market\"", "", 11, phrase!("has no auction")),
+        ("sharing = false", "", 11, phrase!("set `sharing = false`")),
         (
             "sell = ",
             "imbalance_sell = '9 ct', sell = ",
             11,
-            "the price 0.07, but",
+            phrase!("the price 0.07, but"),
         ),
-        ("'5m'", "'90s'", 12, "expected whole minutes"),
-        ("'cluster'", "'study'", 12, "a gate needs"),
-        ("market = 'cluster'\ngate = '5m'", "\n", 13, "`member` needs"),
-        ("'House_02'", "'Ann'", 13, "unknown member \"Ann\""),
-        (PROGRAM, twice.as_str(), 16, "two programs place"),
+        ("'5m'", "'90s'", 12, phrase!("expected whole minutes")),
+        ("'cluster'", "'study'", 12, phrase!("a gate needs")),
+        (
+            "market = 'cluster'\ngate = '5m'",
+            "\n",
+            13,
+            phrase!("`member` needs"),
+        ),
+        ("'House_02'", "'Ann'", 13, phrase!("unknown member \"Ann\"")),
+        (PROGRAM, twice.as_str(), 16, phrase!("two programs place")),
     ] {
         let folder = folder(PROGRAM);
         for file in ["noon.toml", "community.toml"] {
@@ -268,7 +283,7 @@ fn unsuitable_settings_are_refused_before_the_run() {
         }
         let error = folder.sim("scenario noon.toml", 2);
         assert!(
-            error.contains(&format!("noon.toml:{line}: ")) && error.contains(message),
+            error.contains(&format!("noon.toml:{line}: ")) && error.says(message),
             "{error}"
         );
     }

@@ -9,6 +9,7 @@ mod results;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 use study::{MemberBill, Replay, Study};
 
@@ -139,7 +140,10 @@ fn a_partition_distorts_the_first_bills_and_corrections_restore_them() {
 
     // The same seed gives the same bytes.
     let text = folder.sim("scenario noon.toml", 0);
-    assert!(text.contains("every bill equals the fault-free one"), "{text}");
+    assert!(
+        text.says(phrase!("every bill equals the fault-free one")),
+        "{text}"
+    );
     for name in ["report.html", "members.csv", "quarters.csv"] {
         assert!(
             folder.read(&format!("first/{name}")) == folder.read(&format!("noon-results/{name}")),
@@ -239,7 +243,7 @@ fn the_report_has_the_users_names() {
 
     let text = folder.sim("scenario noon.toml", 0);
     assert!(
-        text.contains("  sun: =Roof delivered ") && text.contains(" Wh to House_12\n"),
+        text.says(phrase!("  sun: =Roof delivered ")) && text.says(phrase!(" Wh to House_12\n")),
         "{text}"
     );
 }
@@ -322,7 +326,7 @@ layout.columns = { "a (Wh)" = { flow = "fed-in", meter = "the roof" }, "b (Wh)" 
 
     let missed_deadline = verdicts.iter().find(|verdict| verdict["limit_ms"] == 0).unwrap();
     let why = missed_deadline["why"].as_str().unwrap();
-    assert!(why.contains(" on the community's clock), from 1"), "{why}");
+    assert!(why.says(phrase!(" on the community's clock), from 1")), "{why}");
 }
 
 #[test]
@@ -352,14 +356,17 @@ fn gate_a_sweep_shows_that_waiting_avoids_corrections_and_delays_certificates() 
         long_grace[3] == 0. && long_grace[5] == 0. && long_grace[7] >= 3_600.,
         "{table}"
     );
-    assert!(folder.read("noon-sweep/sweep.svg").contains(">3 nodes<"));
+    assert!(folder.read("noon-sweep/sweep.svg").says(phrase!(">3 nodes<")));
 
     let error = folder.sim("sweep noon.toml --nodes 3,1", 2);
-    assert!(error.contains("noon.toml:11: `nodes` has all nodes"), "{error}");
+    assert!(
+        error.says(phrase!("noon.toml:11: `nodes` has all nodes")),
+        "{error}"
+    );
     assert!(
         folder
             .sim("sweep noon.toml --seeds 0..99999999999", 2)
-            .contains("expected 1 to 10000")
+            .says(phrase!("expected 1 to 10000"))
     );
 }
 
@@ -372,111 +379,116 @@ fn gate_errors_are_reported_with_the_line_and_the_remedy() {
             "community.toml",
             "none.toml",
             4,
-            "no community file none.toml; `file` is relative",
+            phrase!("no community file none.toml; `file` is relative"),
         ),
         ("community.toml", "street.csv", 4, "street.csv"),
         (
             "as agreed",
             "agreed",
             5,
-            "expected one of \"no community\", \"as agreed\"",
+            phrase!("expected one of \"no community\", \"as agreed\""),
         ),
         (
             "2016-06-09",
             "2017-06-09",
             6,
-            "the values cover 6 June 2016 00:00 to 13 June",
+            phrase!("the values cover 6 June 2016 00:00 to 13 June"),
         ),
-        ("2016-06-09", "\"Thursday\"", 6, "expected a date such as"),
+        (
+            "2016-06-09",
+            "\"Thursday\"",
+            6,
+            phrase!("expected a date such as"),
+        ),
         (
             "12:00 to 13:00",
             "12:10 to 13:00",
             7,
-            "expected whole quarter-hours",
+            phrase!("expected whole quarter-hours"),
         ),
-        ("15m", "20m", 8, "expected whole quarter-hours"),
-        ("2s", "1ms", 9, "expected `2s` to `60s`"),
+        ("15m", "20m", 8, phrase!("expected whole quarter-hours")),
+        ("2s", "1ms", 9, phrase!("expected `2s` to `60s`")),
         (
             "House_12 = 2",
             "House_12 = 4",
             10,
-            "node 4, which doesn't exist; choose a node from 1 to 3",
+            phrase!("node 4, which doesn't exist; choose a node from 1 to 3"),
         ),
         (
             "House_12 = 2",
             "House_13 = 2",
             10,
-            "unknown member \"House_13\"; expected one of \"=Roof\"",
+            phrase!("unknown member \"House_13\"; expected one of \"=Roof\""),
         ),
-        ("12:10 to 12:55", "5s", 11, "expected a time of day"),
+        ("12:10 to 12:55", "5s", 11, phrase!("expected a time of day")),
         (
             "12:10 to 12:55",
             "12:55 to 12:10",
             11,
-            "doesn't end after it starts",
+            phrase!("doesn't end after it starts"),
         ),
         (
             "12:10 to 12:55",
             "12:10 to 15:00",
             11,
-            "15:00 is outside the simulated hours; expected 12:00 to 13:00",
+            phrase!("15:00 is outside the simulated hours; expected 12:00 to 13:00"),
         ),
         (
             " to 12:55\"",
             "\"\nfor = \"3h\"",
             11,
-            "expected it to end by 13:00",
+            phrase!("expected it to end by 13:00"),
         ),
         (
             "partition",
             "bandwidth\"\nby = \"2Mbit/s",
             11,
-            "not available with a community",
+            phrase!("not available with a community"),
         ),
         (
             "hours",
             "days = 9\nhours",
             7,
-            "end on 13 June 2016 00:00; expected `days` up to 4",
+            phrase!("end on 13 June 2016 00:00; expected `days` up to 4"),
         ),
-        ("hours", "days = 0\nhours", 7, "expected 1 to 31"),
+        ("hours", "days = 0\nhours", 7, phrase!("expected 1 to 31")),
         (
             "to 12:55",
             "to day 2 12:55",
             11,
-            "day 2 12:55 is outside the simulated hours",
+            phrase!("day 2 12:55 is outside the simulated hours"),
         ),
         (
             "nodes = 3",
             "corrupt = [{ node = 1, from_entry = 9, what = 'books' }]",
             2,
-            "expected `seals`",
+            phrase!("expected `seals`"),
         ),
         (
             "nodes = 3",
             "expect = ['bill of Ann is 1']",
             2,
-            "unknown member \"Ann\"",
+            phrase!("unknown member \"Ann\""),
         ),
         (
             "nodes = 3",
             "expect = ['bill of =Roof is 1 kWh']",
             2,
-            "invalid amount `1 kWh`",
+            phrase!("invalid amount `1 kWh`"),
         ),
         (
             "nodes = 3",
             "expect = ['delivery from House_12 to =Roof is 1 Wh']",
             2,
-            "one of \"=Roof to House_12\"",
+            phrase!("one of \"=Roof to House_12\""),
         ),
         (
             "nodes = 3",
             "expect = ['writes resume within 10m']",
             2,
-            "add `on the community's clock`",
+            phrase!("add `on the community's clock`"),
         ),
-        ("nodes = 3", "clients = 3", 2, "unknown field `clients`"),
+        ("nodes = 3", "clients = 3", 2, phrase!("unknown field `clients`")),
     ] {
         folder.write(
             "noon.toml",
@@ -484,7 +496,7 @@ fn gate_errors_are_reported_with_the_line_and_the_remedy() {
         );
         let error = folder.sim("scenario noon.toml", 2);
         assert!(
-            error.contains(&format!("noon.toml:{line}: ")) && error.contains(message),
+            error.contains(&format!("noon.toml:{line}: ")) && error.says(message),
             "{invalid}: {error}"
         );
     }
@@ -507,12 +519,12 @@ fn an_installed_program_writes_examples_and_knows_its_name() {
             .success()
     );
     for (args, code, start) in [
-        ("--example", 0, "Start with"),
+        ("--example", 0, phrase!("Start with")),
         ("--example outrage", 2, "gridseal-sim: "),
     ] {
         let text = folder.call(&program, args, code);
         assert!(
-            text.starts_with(start) && text.contains(" outage ") && text.contains(" isolated-leader "),
+            text.says_first(start) && text.says(phrase!(" outage ")) && text.contains(" isolated-leader "),
             "{text}"
         );
     }
@@ -526,10 +538,14 @@ fn an_installed_program_writes_examples_and_knows_its_name() {
     assert!(
         folder
             .call(&program, "--example outage", 2)
-            .contains("outage/community.toml exists")
+            .says(phrase!("outage/community.toml exists"))
     );
     assert_eq!(folder.read("outage/community.toml"), "mine");
-    assert!(folder.call(&program, "mutants", 2).contains("needs a checkout"));
+    assert!(
+        folder
+            .call(&program, "mutants", 2)
+            .says(phrase!("needs a checkout"))
+    );
     assert!(
         folder
             .call(&program, "chaos", 2)
@@ -558,7 +574,10 @@ fn the_studys_warnings_are_shown_for_the_simulated_variant() {
     ] {
         let output = folder.sim(command, 0);
         assert!(output.contains(STALE), "{output}");
-        assert!(output.contains("faults can't touch the [trades]"), "{output}");
+        assert!(
+            output.says(phrase!("faults can't touch the [trades]")),
+            "{output}"
+        );
     }
     assert!(folder.read("noon-results/report.html").contains(STALE));
 }

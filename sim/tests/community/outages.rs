@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::market::costs;
@@ -74,7 +75,10 @@ fn the_final_seal_waits_for_the_values_of_the_member_that_is_cut_off() {
     let output = folder.sim("scenario noon.toml", 1);
     assert!(output.contains(&format!("✗ {}", on_clock("2m"))), "{output}");
     assert!(output.contains(&format!("✓ {}", on_clock("15m"))), "{output}");
-    assert!(output.contains("the one from 12:00 waited longest"), "{output}");
+    assert!(
+        output.says(phrase!("the one from 12:00 waited longest")),
+        "{output}"
+    );
 }
 
 #[test]
@@ -93,13 +97,15 @@ fn firm_ppas_and_a_lost_majority_are_announced() {
     for command in ["scenario", "sweep"] {
         let output = folder.sim(&format!("{command} noon.toml --parameter end=12:15"), 0);
         assert!(
-            output.contains("as agreed: faults can't touch the PPAs, because a PPA has a `share`"),
+            output.says(phrase!(
+                "as agreed: faults can't touch the PPAs, because a PPA has a `share`"
+            )),
             "{output}"
         );
-        assert!(output.contains("lost its majority"), "{output}");
+        assert!(output.says(phrase!("lost its majority")), "{output}");
     }
     let page = folder.read("noon-results/report.html");
-    assert!(page.contains("touch the PPAs") && page.contains("lost its majority"));
+    assert!(page.says(phrase!("touch the PPAs")) && page.says(phrase!("lost its majority")));
     assert_eq!(
         table(&folder, "noon-sweep/sweep.csv")[0]["depends_on_quarter_hour"],
         "1"
@@ -114,7 +120,7 @@ fn a_sweep_pairs_cutting_off_the_seller_with_cutting_off_the_buyer() {
         0,
     );
     assert!(
-        !output.contains("quarter_hour") && !output.contains("can't touch"),
+        !output.contains("quarter_hour") && output.omits(phrase!("can't touch")),
         "{output}"
     );
 
@@ -160,13 +166,13 @@ fn a_fault_with_an_invalid_parameter_is_refused_before_any_run() {
         (
             "{cut}",
             "1,Mill",
-            "noon.toml:8: invalid value: string \"Mill\", expected a node id",
+            phrase!("noon.toml:8: invalid value: string \"Mill\", expected a node id"),
         ),
-        ("{node}", "1", "noon.toml:8: unknown parameter \"node\""),
+        ("{node}", "1", phrase!("noon.toml:8: unknown parameter \"node\"")),
     ] {
         let folder = hollow(&SCENARIO.replace("{cut}", placeholder));
         let error = folder.sim(&format!("sweep noon.toml --parameter cut={values}"), 2);
-        assert!(error.contains(message), "{error}");
+        assert!(error.says(message), "{error}");
         assert!(!folder.path("noon-sweep").exists());
     }
 }
@@ -198,12 +204,12 @@ fn gate_too_few_sound_voters_leave_safety_checked_and_a_sweep_its_other_combinat
 
     let output = folder.sim("sweep noon.toml --nodes 5,7 --out out", 0);
     assert!(
-        output.contains("A combination is left out") && output.contains("--nodes=5"),
+        output.says(phrase!("A combination is left out")) && output.contains("--nodes=5"),
         "{output}"
     );
     assert_eq!(numbers(&table(&folder, "out/sweep.csv"), &[], "nodes"), [7.0]);
 
     let output = folder.sim("sweep noon.toml --out out", 1);
-    assert!(output.contains("no combination has bills"), "{output}");
+    assert!(output.says(phrase!("no combination has bills")), "{output}");
     assert!(!folder.path("out/sweep.csv").exists());
 }

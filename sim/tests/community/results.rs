@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use phrases::{Says as _, phrase};
+
 use super::market::{costs, folder};
 use super::{Folder, PARTITION};
 
@@ -128,7 +130,7 @@ fn gate_a_sweep_over_days_counts_each_day_once_and_pairs_the_variants() {
         "--nodes 1 --day 2016-06-08..2016-06-09,2016-06-09 --seeds 0..2 --variant market --variant random";
     let output = folder.sim(&format!("sweep noon.toml {options} --out out"), 0);
     assert!(
-        output.contains("means over 2 days") && output.contains("Differences between variants"),
+        output.says(phrase!("means over 2 days")) && output.says(phrase!("Differences between variants")),
         "{output}"
     );
 
@@ -180,7 +182,7 @@ fn a_sweep_refuses_a_day_that_the_meter_values_cover_in_part() {
         &folder.read("noon.toml").replace("hours = \"12:00 to 13:00\"", ""),
     );
     let error = folder.sim("sweep noon.toml --day 2016-06-11..2016-06-12", 2);
-    assert!(error.contains("only a part of 2016-06-12"), "{error}");
+    assert!(error.says(phrase!("only a part of 2016-06-12")), "{error}");
 }
 
 #[test]
@@ -197,7 +199,9 @@ fn a_report_across_midnight_has_a_chart_of_the_charge_and_room_for_its_labels() 
     );
     costs(&folder, "--nodes 1 --out out");
     let page = folder.read("out/report.html");
-    assert!(page.contains("Charge of all batteries") && page.contains("<td>stored value, EUR</td>"));
+    assert!(
+        page.says(phrase!("Charge of all batteries")) && page.says(phrase!("<td>stored value, EUR</td>"))
+    );
     let (_, timeline) = page.split_once("<h2>Timeline").unwrap();
     let labels = timeline
         .split("<text x=\"")
@@ -218,7 +222,7 @@ fn a_sweep_with_lines_shows_the_unserved_energy_beside_the_welfare() {
     let lines = "line = [{ name = 'root' }, { name = 'lane', parent = 'root', members = ['House_08'], import = '0 W' }]";
     folder.write("community.toml", &(folder.read("community.toml") + lines));
     let output = folder.sim("sweep noon.toml --gate 5m,15m --out out", 0);
-    assert!(output.contains("unserved, kWh"), "{output}");
+    assert!(output.says(phrase!("unserved, kWh")), "{output}");
     let runs = table(&folder, "out/sweep.csv");
     let members = table(&folder, "out/members.csv");
     let unserved = numbers(&members, &[("member", "House_08")], "unserved_wh");
@@ -226,8 +230,8 @@ fn a_sweep_with_lines_shows_the_unserved_energy_beside_the_welfare() {
     assert_eq!(numbers(&runs, &[], "unserved_wh"), unserved);
     assert_eq!(numbers(&runs, &[], "added_unserved_wh"), [0.0; 2]);
     let figure = folder.read("out/sweep.svg");
-    assert!(figure.contains("Unserved energy beyond no market, kWh"));
-    assert!(figure.contains("Unserved energy added by the faults, kWh"));
+    assert!(figure.says(phrase!("Unserved energy beyond no market, kWh")));
+    assert!(figure.says(phrase!("Unserved energy added by the faults, kWh")));
 }
 
 #[test]
@@ -245,7 +249,7 @@ fn each_value_of_a_parameter_has_one_fault_free_run() {
     let lost = numbers(&runs, &[], "lost_welfare");
     assert!(lost[0] < lost[1], "{lost:?}");
     let figure = folder.read("out/sweep.svg");
-    assert!(figure.contains(">size=3<") && figure.contains(">length of the fault<"));
+    assert!(figure.contains(">size=3<") && figure.says(phrase!(">length of the fault<")));
 
     // The cached fault-free runs are gone.
     let entries = std::fs::read_dir(folder.path("out")).unwrap();
@@ -267,23 +271,27 @@ fn external_an_agent_that_remembers_earlier_runs_is_not_mistaken_for_a_fault() {
     folder.write("order.sh", script);
     let output = folder.sim("scenario noon.toml", 0);
     assert!(
-        output.contains("\"House_12\" decided differently for 12:00"),
+        output.says(phrase!("\"House_12\" decided differently for 12:00")),
         "{output}"
     );
     assert!(
-        output.contains("House_12 (agent)") && !output.contains("the faults cost"),
+        output.says(phrase!("House_12 (agent)")) && output.omits(phrase!("the faults cost")),
         "{output}"
     );
     assert!(
         folder
             .sim("sweep noon.toml --out out", 0)
-            .contains("aren't repeatable")
+            .says(phrase!("aren't repeatable"))
     );
     assert_eq!(table(&folder, "out/sweep.csv")[0]["lost_welfare"], "");
     assert_eq!(table(&folder, "out/members.csv")[0]["loss"], "");
 
     folder.write("order.sh", &script.replace(">>", ">"));
-    assert!(folder.sim("scenario noon.toml", 0).contains("the faults cost"));
+    assert!(
+        folder
+            .sim("scenario noon.toml", 0)
+            .says(phrase!("the faults cost"))
+    );
 }
 
 #[test]
@@ -293,47 +301,55 @@ fn settings_that_cannot_take_effect_are_refused_before_any_run() {
         (
             valid.as_str(),
             "sweep --parameter colour=1",
-            "unknown parameter \"colour\"",
+            phrase!("unknown parameter \"colour\""),
         ),
         (
             valid.as_str(),
             "sweep --parameter size=1 --parameter size=2",
             "twice",
         ),
-        (valid.as_str(), "sweep --parameter size=1,", "a value is empty"),
+        (
+            valid.as_str(),
+            "sweep --parameter size=1,",
+            phrase!("a value is empty"),
+        ),
         (
             valid.as_str(),
             "sweep --fault-length 5m,2h",
-            "ends after the simulated hours",
+            phrase!("ends after the simulated hours"),
         ),
         (
             valid.as_str(),
             "sweep --variant market --variant other",
-            "unknown variant",
+            phrase!("unknown variant"),
         ),
         (valid.as_str(), "scenario --bid-seed 1", "--bid-seed needs"),
-        (valid.as_str(), "sweep --day 7", "expected a date"),
+        (valid.as_str(), "sweep --day 7", phrase!("expected a date")),
         (
             valid.as_str(),
             "sweep --day 2016-06-09..2016-06-08",
-            "before the first",
+            phrase!("before the first"),
         ),
         (
             valid.as_str(),
             "sweep --day 2016-06-12..2016-06-13",
-            "no meter values on 2016-06-13",
+            phrase!("no meter values on 2016-06-13"),
         ),
         (
             valid.as_str(),
             "sweep --day 2016-06-06..2116-06-06",
-            "expected 1 to 10000",
+            phrase!("expected 1 to 10000"),
         ),
-        (PROGRAM, "sweep --fault-length 5m", "needs a [[fault]]"),
-        ("[parameters]\nsize = 1", "scenario", "noon.toml:14: nothing uses"),
+        (PROGRAM, "sweep --fault-length 5m", phrase!("needs a [[fault]]")),
+        (
+            "[parameters]\nsize = 1",
+            "scenario",
+            phrase!("noon.toml:14: nothing uses"),
+        ),
     ] {
         let folder = folder(rest);
         let error = folder.sim(&format!("{command} noon.toml"), 2);
-        assert!(error.contains(message), "{error}");
+        assert!(error.says(message), "{error}");
         assert!(!folder.path("runs.txt").exists());
     }
 }

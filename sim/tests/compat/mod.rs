@@ -9,6 +9,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 
 const BASELINE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compat");
@@ -66,13 +67,13 @@ fn validation_finds_conflicts_and_wrong_values() {
         ("run --nodes 3", "--seed"),
         ("run --seed 7 --plant nonsense", "nonsense"),
         ("run --seed 7 --joiner --virtual-s 1", "--joiner"),
-        ("replay case.toml --traced raft=loud", "filter"),
+        ("replay case.toml --traced raft=loud", phrase!("filter")),
         ("scenario a.toml b.toml --history history.jsonl", "--history"),
         ("exhaust --nodes 3 --only cut19", "cut19"),
         ("mutants --only nonsense", "nonsense"),
     ] {
         let error = validate(line).expect_err(line).to_string();
-        assert!(error.contains(named), "{line}: {error}");
+        assert!(error.says(named), "{line}: {error}");
     }
 }
 

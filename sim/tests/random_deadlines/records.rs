@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 
 /// A node's log line about a log index or a term.
@@ -92,17 +93,17 @@ impl Records {
             Line { at_ms, node, number }
         };
 
-        if text.contains("state_machine: applied index=") {
+        if text.says(phrase!("state_machine: applied index=")) {
             self.applied.push(line("index"));
             if let Some(seals) = field(text, "results") {
                 self.blocks.push(line("index"));
                 self.sealing_blocks.extend((seals > 0).then(|| line("index")));
             }
-        } else if text.contains("state_machine: certified index=") {
+        } else if text.says(phrase!("state_machine: certified index=")) {
             self.certified.push(line("index"));
         } else if text.contains("replica::leader_log:") {
             self.leaders.push(line("term"));
-        } else if text.contains("services: started node=") {
+        } else if text.says(phrase!("services: started node=")) {
             self.starts.push(line("node"));
         }
     }

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 use sim::testing::Rng;
 
@@ -73,7 +74,7 @@ fn check(seed: u64) -> bool {
     let small = folder.read("small.toml");
     let context = format!("seed {seed}:\n{text}\n{progress}\n{small}");
     assert!(
-        !small.contains("drawn") && !progress.contains("stopped by"),
+        !small.contains("drawn") && progress.omits(phrase!("stopped by")),
         "{context}"
     );
     assert!(misses(&run(&folder, &small, ""), deadline), "{context}");

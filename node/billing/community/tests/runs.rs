@@ -14,6 +14,7 @@ use ledger::query::trust::Links;
 use ledger::{Action, Digest, Epoch, GramsCo2, Settlement, Signature, Wh};
 use loggen::Rng;
 use loggen::cluster::{Cluster, genesis, node_key, public};
+use phrases::{Says as _, phrase};
 use serde_json::{from_value, json};
 
 /// 1 October 2026, 00:00 in Vienna. That month has 2,980 quarter-hours.
@@ -124,7 +125,7 @@ fn signed(result: &RunResult, member: &str, nodes: &[u64]) -> Proof {
 #[track_caller]
 fn assert_refused<T>(result: Result<T, Error>, words: &str) {
     let error = result.err().expect("an error").to_string();
-    assert!(error.contains(words), "{error}");
+    assert!(error.says(words), "{error}");
 }
 
 #[test]
@@ -240,7 +241,7 @@ fn a_series_gives_a_mean_price_and_a_missing_price_is_an_error() {
     }
     assert_refused(
         bill(billed, &terms, |_, _| ()),
-        "the series \"spot\" has no price for 2026-11-01 00:00",
+        phrase!("the series \"spot\" has no price for 2026-11-01 00:00"),
     );
     for member in &mut terms.members {
         member.span.end = NOVEMBER;
@@ -249,7 +250,7 @@ fn a_series_gives_a_mean_price_and_a_missing_price_is_an_error() {
     terms.sharing = Some(Sharing::default());
     assert_refused(
         bill(billed, &terms, |_, _| ()),
-        "sharing has no price for 2026-10-01 00:00",
+        phrase!("sharing has no price for 2026-10-01 00:00"),
     );
 }
 
@@ -284,21 +285,21 @@ fn an_invoice_names_only_its_own_gaps_and_only_once() {
 fn a_run_refuses_what_would_give_wrong_amounts() {
     let (mut terms, billed) = (street(2), &mut Billed::default());
     let changes = bill(billed, &terms, |_, _| ()).expect("a run").changes;
-    assert_refused(begin(month(10), billed), "already been billed");
-    assert_refused(billed.add(&changes), "once each");
+    assert_refused(begin(month(10), billed), phrase!("already been billed"));
+    assert_refused(billed.add(&changes), phrase!("once each"));
     let mut run = begin(month(11), billed).expect("the next month");
     assert_refused(
         run.add_month(month(10), &terms, &SeriesSet::new(), |_, _| Ok(false)),
         "incomplete",
     );
-    assert_refused(run.finish(), "lacks its own month");
+    assert_refused(run.finish(), phrase!("lacks its own month"));
     assert_refused(
         bill(billed, &terms, |_, quantities| quantities.members[1].shared = 1),
-        "offered only 0 Wh",
+        phrase!("offered only 0 Wh"),
     );
     assert_refused(
         bill(billed, &terms, |_, quantities| share(quantities, 1 << 40)),
-        "correct the meter's value",
+        phrase!("correct the meter's value"),
     );
     terms.members[1].span.end = NOVEMBER;
     terms.agreements.push(Agreement::new(
@@ -310,14 +311,14 @@ fn a_run_refuses_what_would_give_wrong_amounts() {
     ));
     assert_refused(
         bill(billed, &terms, |_, quantities| share(quantities, 1)),
-        "without taking part",
+        phrase!("without taking part"),
     );
     assert_refused(
         bill(billed, &terms, |_, quantities| quantities.agreements[0] = 1),
-        "outside its dates",
+        phrase!("outside its dates"),
     );
     terms.currency = "CHF".to_owned();
-    assert_refused(bill(billed, &terms, |_, _| ()), "can't change to CHF");
+    assert_refused(bill(billed, &terms, |_, _| ()), phrase!("can't change to CHF"));
 }
 
 #[test]
@@ -329,15 +330,18 @@ fn a_proof_needs_a_quorum_and_covers_every_part() {
             Ok([1, 2].into())
         );
     }
-    assert_refused(signed(&result, "m1", &[1, 4]).verify(&genesis(3)), "not a quorum");
+    assert_refused(
+        signed(&result, "m1", &[1, 4]).verify(&genesis(3)),
+        phrase!("not a quorum"),
+    );
     let proof = signed(&result, "m1", &[1, 2]);
-    assert_refused(proof.verify(&genesis(4)), "but the genesis is of");
+    assert_refused(proof.verify(&genesis(4)), phrase!("but the genesis is of"));
     for (path, value, words) in [
-        ("/invoice/total", json!(1), "differ"),
-        ("/invoice/days/3/energy/from_grid", json!(1), "differ"),
-        ("/quarter_hours", json!(""), "differ"),
-        ("/head/number", json!(2), "another billing run"),
-        ("/certificate/header/entry", json!(8), "is invalid"),
+        ("/invoice/total", json!(1), phrase!("differ")),
+        ("/invoice/days/3/energy/from_grid", json!(1), phrase!("differ")),
+        ("/quarter_hours", json!(""), phrase!("differ")),
+        ("/head/number", json!(2), phrase!("another billing run")),
+        ("/certificate/header/entry", json!(8), phrase!("is invalid")),
         ("/certificate/header", json!(null), "draft"),
     ] {
         let mut changed = json!(proof);
@@ -421,10 +425,10 @@ fn only_terms_with_registers_need_version_2() {
         let mut bytes = terms.to_bytes();
         assert_eq!((bytes[0], Terms::from_bytes(&bytes)), (version, Ok(terms)));
         for (other, words) in [
-            (0, "not a valid"),
-            (3 - version, "not a valid"),
-            (3, "not a valid"),
-            (4, "has version 4"),
+            (0, phrase!("not a valid")),
+            (3 - version, phrase!("not a valid")),
+            (3, phrase!("not a valid")),
+            (4, phrase!("has version 4")),
         ] {
             bytes[0] = other;
             assert_refused(Terms::from_bytes(&bytes), words);
@@ -627,9 +631,12 @@ fn energy_that_was_traded_before_joining_is_not_billed_twice() -> Result<(), Box
         let reader = Reader::new(&cluster.ledger, &ids, terms)?;
         reader.read_resident(&cluster.ledger, START, &mut Quantities::new(terms))
     };
-    assert_refused(apply_and_read(&terms), "bills 400 Wh of `street/member/m1`");
+    assert_refused(
+        apply_and_read(&terms),
+        phrase!("bills 400 Wh of `street/member/m1`"),
+    );
     terms.members[1].span.start = START + 96;
-    assert_refused(apply_and_read(&terms), "bills 500 Wh of `street/meter/");
+    assert_refused(apply_and_read(&terms), phrase!("bills 500 Wh of `street/meter/"));
     terms.members[0].span.start = START + 96;
     Ok(apply_and_read(&terms)?)
 }

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use phrases::{Says as _, phrase};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::json;
@@ -139,21 +140,24 @@ fn times_and_paths_have_several_forms() {
 #[test]
 fn a_wrong_file_is_explained() {
     for (text, part) in [
-        (String::new(), "needs a [[meter]]"),
-        (METER.replace("Wh", "kW"), "f.toml: line 4: unknown variant `kW`"),
+        (String::new(), phrase!("needs a [[meter]]")),
+        (
+            METER.replace("Wh", "kW"),
+            phrase!("f.toml: line 4: unknown variant `kW`"),
+        ),
         (METER.replace("a b", "a/#"), "meter \"m\": it or each"),
-        (METER.repeat(2), "same label"),
-        (METER.replace("'m'", "'n'") + METER, "count twice"),
+        (METER.repeat(2), phrase!("same label")),
+        (METER.replace("'m'", "'n'") + METER, phrase!("count twice")),
         (format!("replace_folders = ['old']\n{METER}"), "`replace_folders`"),
-        (METER.replace("100", "nan"), "`max_kw` must be"),
+        (METER.replace("100", "nan"), phrase!("`max_kw` must be")),
         (
             (METER.replace("'m'", "'n'") + METER).replace("max_kw = 100", ""),
-            "`max_kw` is missing for the meters \"n\", \"m\"",
+            phrase!("`max_kw` is missing for the meters \"n\", \"m\""),
         ),
-        (format!("{METER}time = 't'"), "needs a `path`"),
+        (format!("{METER}time = 't'"), phrase!("needs a `path`")),
         (
             format!("{METER}[mqtt]\nurl = 'localhost'"),
-            "line 8: expected mqtt://",
+            phrase!("line 8: expected mqtt://"),
         ),
         (
             format!("{METER}[mqtt]\nurl = 'mqtt://[::1]'\nca = 'ca.pem'"),
@@ -161,7 +165,7 @@ fn a_wrong_file_is_explained() {
         ),
     ] {
         let error = config(&text).unwrap_err().to_string();
-        assert!(error.contains(part), "{error}");
+        assert!(error.says(part), "{error}");
     }
 }
 

@@ -1,5 +1,7 @@
 //! Every column, row and sheet with numbers is taken, or listed as skipped, or asked about.
 
+use phrases::{Says as _, phrase};
+
 use crate::support::{
     DRAWN, FED_IN, JUNE, clock, kwh, load, quarters, question, read, read_as_chosen, read_as_suggested,
     surplus, try_read, workbook,
@@ -29,7 +31,7 @@ fn rows_of_other_media_are_skipped_in_any_language() {
             VIENNA,
         );
         assert_eq!(read.meters(), [("A1", 378_000)], "{other}");
-        read.assert_notes(&format!("{other} (gas, water or heat)"));
+        read.assert_notes(phrase!("{other} (gas, water or heat)", other));
     }
 }
 
@@ -67,7 +69,7 @@ fn gas_in_kilowatt_hours_is_not_electricity() {
     let plain = String::from_utf8(table("Beginn;Verbrauch (kWh)", |at| kwh(load(at)))).expect("text");
     let sheets = read("a.xls", &workbook(&[("Strom", &plain), ("Gas", &plain)]), "");
     assert_eq!(sheets.totals(), (3_000, 0));
-    sheets.assert_notes("sheet Gas (gas, water or heat)");
+    sheets.assert_notes(phrase!("sheet Gas (gas, water or heat)"));
     assert_eq!(
         read(
             "a.csv",
@@ -179,7 +181,7 @@ fn the_counterpart_of_a_fed_in_column_is_drawn() {
             &format!("{VIENNA}\nunit = 'kWh'"),
         );
         assert_eq!(read.totals(), (3_000, 960), "{heading}");
-        read.assert_notes("is drawn, since");
+        read.assert_notes(phrase!("is drawn, since"));
     }
 }
 
@@ -206,7 +208,7 @@ fn a_row_number_is_no_energy() {
         &format!("{VIENNA}\nflow = 'drawn'\nunit = 'kWh'"),
     );
     assert_eq!(read.totals(), (3_000, 0));
-    read.assert_notes("Energy step (row number)");
+    read.assert_notes(phrase!("Energy step (row number)"));
 }
 
 #[test]
@@ -265,7 +267,7 @@ fn rows_among_the_values_do_not_end_the_table_or_vanish() {
         .err()
         .expect("refused");
     assert!(
-        error.to_string().contains("more cells than the heading"),
+        error.to_string().says(phrase!("more cells than the heading")),
         "{error}"
     );
 }
@@ -278,12 +280,12 @@ fn a_sheet_that_cannot_be_read_is_listed_or_stops_the_import() {
         &workbook(&[("Werte", &values), ("Tarif", "Grundpreis;12,5\nArbeitspreis;0,3")]),
         "",
     );
-    listed.assert_notes("of sheet Tarif (no values by date and time)");
+    listed.assert_notes(phrase!("of sheet Tarif (no values by date and time)"));
     let without_heading = quarters(32, |at| kwh(load(at))).replace("01.06.", "02.06.");
     let error = try_read("a.xls", &workbook(&[("1", &values), ("2", &without_heading)]), "")
         .err()
         .expect("refused");
-    assert!(error.to_string().contains("no heading"), "{error}");
+    assert!(error.to_string().says(phrase!("no heading")), "{error}");
 }
 
 #[test]
@@ -357,7 +359,7 @@ fn sheets_are_houses_or_months_or_directions() {
         houses.meters(),
         [("Haus 1", 3_000), ("Haus 2", 6_000), ("Jan", 3_000)]
     );
-    houses.assert_notes("each sheet is a meter");
+    houses.assert_notes(phrase!("each sheet is a meter"));
     let july = one.replace(".06.", ".07.");
     assert_eq!(
         read("a.xls", &workbook(&[("Jun", &one), ("Jul", &july)]), "").meters(),

@@ -1,5 +1,7 @@
 //! Inferences are reported with their option; contradicting data gives a question.
 
+use phrases::{Says as _, phrase};
+
 use crate::support::{
     JUNE, clock, kwh, load, quarters, question, read, read_as_chosen, read_as_suggested, surplus,
 };
@@ -45,7 +47,7 @@ fn a_drawn_series_that_follows_the_sun_is_asked_about() {
         97,
         |at| kwh(7_000_000 + (0..at).map(sun).sum::<i64>()),
     );
-    assert!(question("a.csv", &counter, "").0.contains("solar roof"));
+    assert!(question("a.csv", &counter, "").0.says(phrase!("solar roof")));
     let rows = quarters(96, |at| format!("A1;{}", kwh(load(at))))
         + &quarters(96, |at| format!("B2;{}", kwh(sun(at))));
     let meters = read_as_chosen(
@@ -161,7 +163,7 @@ fn a_counter_that_drops_to_zero_and_comes_back_has_not_counted_everything_again(
         });
         let read = read("a.csv", &text, "");
         assert_eq!(read.totals(), (3_000, 0));
-        read.assert_notes("drop and come back");
+        read.assert_notes(phrase!("drop and come back"));
     }
 }
 
@@ -235,7 +237,7 @@ fn registers_that_are_added_up_are_named() {
         "",
     );
     assert_eq!(read.totals(), (6_000, 0));
-    read.assert_notes("Verbrauch Haus and Verbrauch Wärmepumpe add up");
+    read.assert_notes(phrase!("Verbrauch Haus and Verbrauch Wärmepumpe add up"));
 }
 
 #[test]
@@ -243,7 +245,7 @@ fn the_flow_option_settles_a_register_that_follows_the_sun() {
     let text = table("Zeit;Register;Wert (kWh)", 96, |at| {
         format!("Bezug;{}", kwh(sun(at)))
     });
-    assert!(question("a.csv", &text, "").0.contains("solar roof"));
+    assert!(question("a.csv", &text, "").0.says(phrase!("solar roof")));
     assert_eq!(
         read("a.csv", &text, "flow = 'drawn'").totals(),
         ((0..96).map(sun).sum(), 0)
@@ -265,7 +267,7 @@ fn local_times_that_begin_a_step_after_midnight_are_ends() {
         "time_zone = 'Europe/Vienna'",
     );
     assert_eq!(read.summary.covered.time(), JUNE..JUNE + 8);
-    read.assert_notes("times are the end of each interval");
+    read.assert_notes(phrase!("times are the end of each interval"));
 }
 
 #[test]
@@ -277,7 +279,7 @@ fn gas_in_a_name_does_not_stop_the_import() {
     ] {
         let read = read(name, &plain(&format!("{title}Zeit;Verbrauch (kWh)")), "");
         assert_eq!(read.totals(), (3_000, 0));
-        read.assert_notes("is electricity, although");
+        read.assert_notes(phrase!("is electricity, although"));
     }
     for heading in [
         "Verbrauch Gasbetonwerk",

@@ -1,6 +1,7 @@
 //! A house's consumption and production are taken only if they balance with its import and export.
 
 use meters::Layout;
+use phrases::{Only, Says as _, phrase};
 
 use crate::support::{Read, answer, clock, guessing, read, read_by, read_or_draft, save, try_read};
 
@@ -93,7 +94,7 @@ fn forms(rows: &[[i64; 4]]) -> Vec<(&'static str, Vec<u8>, &'static str)> {
 fn at_grid(file: &[u8], layout: &str) -> Read {
     let draft = read_or_draft("a.csv", file, layout).map(|read| read.totals());
     let draft = draft.expect_err("a question");
-    assert!(draft.contains("as in a house with a battery"), "{draft}");
+    assert!(draft.says(phrase!("as in a house with a battery")), "{draft}");
     read("a.csv", file, &answer(&draft, AT_GRID))
 }
 
@@ -135,7 +136,7 @@ fn the_first_draft_of_a_file_without_a_unit_asks_about_the_battery() {
     let draft = read_or_draft("a.csv", &file, SURE).map(|read| read.totals());
     let draft = draft.expect_err("a question");
     assert!(
-        draft.contains(" of 192 intervals, as in a house with a battery"),
+        draft.says(phrase!(" of 192 intervals, as in a house with a battery")),
         "{draft}"
     );
     let layout = answer(&draft, &[AT_GRID[0], AT_GRID[1], ("unit", "'kWh'")]);
@@ -152,7 +153,7 @@ fn a_battery_that_leaves_nothing_to_the_grid_is_a_question() {
     ] {
         let draft = read_or_draft("a.csv", &file, SURE).map(|read| read.totals());
         let draft = draft.expect_err("a question");
-        assert!(draft.contains("as in a house with a battery"), "{draft}");
+        assert!(draft.says(phrase!("as in a house with a battery")), "{draft}");
     }
 }
 
@@ -218,7 +219,7 @@ fn rounding_losses_standby_and_gaps_are_no_battery() {
     ] {
         assert_eq!(
             pair.expect("no battery"),
-            "the house's consumption and production"
+            Only(phrase!("the house's consumption and production"))
         );
     }
     let file = table("Wh", rows.len(), |at, column| {
@@ -350,7 +351,7 @@ fn values_of_a_battery_or_of_half_the_grid_make_the_house_a_question() {
                 );
                 try_read("a.csv", file, zone)
                     .expect(name)
-                    .assert_notes("warning: assumed that the meter counted");
+                    .assert_notes(phrase!("warning: assumed that the meter counted"));
             }
         }
     }

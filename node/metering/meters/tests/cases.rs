@@ -1,6 +1,8 @@
 //! Files in the layouts of real portals, with made-up values. Beside each, `NAME.expected` lists what it
 //! means.
 
+use phrases::{Only, Says as _, phrase};
+
 use crate::support::{JUNE, Read, clock, guessing, kwh, load, path, quarters, question, read, surplus};
 
 fn bytes(file: &str) -> Vec<u8> {
@@ -120,7 +122,7 @@ fn a_member_joins_a_community_after_a_thousand_rows() {
     ] {
         let read = read("a.csv", format!("{heading}{rows}").as_bytes(), layout);
         assert!(read.flows(false).into_values().eq((0..1_008).map(load)));
-        read.assert_notes("Restnetzbezug (1-1:1.9.0 P.01) (taken only where");
+        read.assert_notes(phrase!("Restnetzbezug (1-1:1.9.0 P.01) (taken only where"));
     }
 }
 
@@ -159,7 +161,9 @@ fn obis_codes_tell_totals_from_tariffs_and_counters_from_amounts() {
         01.06.2026 00:00;1000,00;600,00;400,00\n01.06.2026 00:15;1000,25;600,00;400,25\n01.06.2026 00:30;1000,50;600,00;400,50\n";
     let read_tariffs = read("c.csv", tariffs.as_bytes(), "");
     assert_eq!((read_tariffs.totals(), read_tariffs.values.len()), ((500, 0), 2));
-    read_tariffs.assert_notes("Zählerstand 1.8.2 (kWh) (counted in Zählerstand 1.8.0 (kWh))");
+    read_tariffs.assert_notes(phrase!(
+        "Zählerstand 1.8.2 (kWh) (counted in Zählerstand 1.8.0 (kWh))"
+    ));
     let counter = "Zeitstempel;1-0:1.8.0 (kWh)\n01.06.2026 00:00;1000,00\n01.06.2026 00:15;1000,25\n01.06.2026 00:30;1000,50\n";
     assert!(
         read("c.csv", counter.as_bytes(), "")
@@ -174,7 +178,9 @@ fn the_summary_names_the_step_and_the_days_of_the_file() {
     let years = "Von;Bis;Verbrauch (kWh)\n30.03.2023 12:00;30.03.2023 12:15;0,100\n30.03.2025 12:00;30.03.2025 12:15;0,200\n";
     assert_eq!(
         read("a.csv", years.as_bytes(), "").summary.to_string(),
-        "quarter-hours of Europe/Berlin, kWh drawn, 1 meter (a, after the file), 30 Mar 2023 to 30 Mar 2025, 2 values"
+        Only(phrase!(
+            "quarter-hours of Europe/Berlin, kWh drawn, 1 meter (a, after the file), 30 Mar 2023 to 30 Mar 2025, 2 values"
+        ))
     );
     let day = format!(
         "100,NEM12,202503130400,MDP,RET\n200,4000000001,E1,1,E1,N1,9001,kWh,30,\n300,20250312,{}A,,,20250313040000,\n900\n",
@@ -182,7 +188,7 @@ fn the_summary_names_the_step_and_the_days_of_the_file() {
     );
     let said = read("b.csv", day.as_bytes(), "").summary.to_string();
     assert!(
-        said.ends_with("UTC+10, kWh drawn, 1 meter, 12 Mar 2025, 96 values"),
+        said.says_last(phrase!("UTC+10, kWh drawn, 1 meter, 12 Mar 2025, 96 values")),
         "{said}"
     );
 }
@@ -214,7 +220,7 @@ fn every_known_layout_reads_its_sample() {
             let read = read(&format!("{name}.csv"), &sample, &options);
             let (found, expected) = read.and_expected(&file);
             assert_eq!(found, expected, "{name}: {:?}", read.summary.notes());
-            read.assert_notes(&format!("known layout {name}"));
+            read.assert_notes(phrase!("known layout {name}", name));
             let mut strict = guessing(&options);
             strict.strict = true;
             crate::support::read_by("a.csv", &sample, &strict).expect(&name);

@@ -2,6 +2,7 @@
 
 use jiff::ToSpan as _;
 use jiff::civil::{Date, date};
+use phrases::{Only, Says as _, phrase};
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 use crate::support::{Read, load, question, read, read_or_draft, save, try_read, workbook};
@@ -78,7 +79,7 @@ fn a_single_period_or_rows_that_disagree_are_a_guess_that_a_layout_can_settle() 
     let mixed = b"From,To,Consumption (kWh)\n2025-01-01,2025-01-31,31\n2025-02-01,2025-03-01,9\n2025-03-01,2025-04-01,20\n";
     assert_eq!(
         guesses(&read("a.csv", mixed, DATES)),
-        "each period ends as its end date begins"
+        Only(phrase!("each period ends as its end date begins"))
     );
 
     // A layout that was saved with several periods also reads a single one.
@@ -103,7 +104,10 @@ fn a_layout_of_0_9_0_still_reads_a_single_day_week_or_month() {
 
         let found = try_read("a.csv", file.as_bytes(), &layout).expect("readable");
         assert_eq!(between(&found, &[start, end]), [31_000], "{file}");
-        assert_eq!(guesses(&found), "each period ends as its end date begins");
+        assert_eq!(
+            guesses(&found),
+            Only(phrase!("each period ends as its end date begins"))
+        );
     }
 }
 
@@ -205,30 +209,36 @@ fn each_sheet_begins_on_the_first_day_and_times_take_precedence() {
 fn a_missing_row_never_shifts_a_profile() {
     let found = read("a.csv", b"Load [Wh]\nNaN\n8\nNaN\n4\n", PROFILE);
     assert_eq!(hours(&found), [0, 8, 0, 4]);
-    assert!(guesses(&found).contains("no whole days"));
+    assert!(guesses(&found).says(phrase!("no whole days")));
 
     for (file, words) in [
-        ("Load [Wh]\n4\n8\n4\n\n8\n", "line 5: the profile is interrupted"),
+        (
+            "Load [Wh]\n4\n8\n4\n\n8\n",
+            phrase!("line 5: the profile is interrupted"),
+        ),
         (
             "Load [Wh]\r\n4\r\n\r\n8\r\n4\r\n",
-            "line 3: the profile is interrupted",
+            phrase!("line 3: the profile is interrupted"),
         ),
-        ("Load [Wh]\n4\n\"\"\n8\n4\n", "line 3: the profile is interrupted"),
+        (
+            "Load [Wh]\n4\n\"\"\n8\n4\n",
+            phrase!("line 3: the profile is interrupted"),
+        ),
         (
             "Load [Wh]\n4\n8\n4\nerror\n8\n",
-            "line 5: the profile is interrupted",
+            phrase!("line 5: the profile is interrupted"),
         ),
         (
             "Load [Wh]\n4\nerror\n8\n4\n8\n",
-            "line 3: the profile is interrupted",
+            phrase!("line 3: the profile is interrupted"),
         ),
         (
             ",Load [Wh]\n0,4\n1,8\n2,4\n4,8\n",
-            "line 5: the index is 4, but 3 comes next",
+            phrase!("line 5: the index is 4, but 3 comes next"),
         ),
     ] {
         let error = try_read("a.csv", file.as_bytes(), PROFILE).err().expect(file);
-        assert!(error.to_string().contains(words), "{file}: {error}");
+        assert!(error.to_string().says(words), "{file}: {error}");
     }
     assert!(
         question("a.csv", b"0,25\n0,5\n0,75\n", PROFILE)
@@ -242,15 +252,21 @@ fn a_leap_day_or_a_clock_change_in_a_profile_is_pointed_out() {
     for (first_day, zone, rows, minutes, words) in [
         ("2025-01-01", "Europe/Berlin", 365, 1_440, None),
         ("2024-01-01", "UTC", 366, 1_440, None),
-        ("2024-01-01", "UTC", 365, 1_440, Some("has 29 February")),
-        ("2025-01-01", "UTC", 366, 1_440, Some("has no 29 February")),
+        ("2024-01-01", "UTC", 365, 1_440, Some(phrase!("has 29 February"))),
+        (
+            "2025-01-01",
+            "UTC",
+            366,
+            1_440,
+            Some(phrase!("has no 29 February")),
+        ),
         ("2025-03-29", "UTC+1", 72, 60, None),
         (
             "2025-03-29",
             "Europe/Berlin",
             72,
             60,
-            Some("clocks change on 2025-03-30"),
+            Some(phrase!("clocks change on 2025-03-30")),
         ),
     ] {
         let file = format!("Consumption (kWh)\n{}", "96\n".repeat(rows));
@@ -261,7 +277,7 @@ fn a_leap_day_or_a_clock_change_in_a_profile_is_pointed_out() {
 
         assert_eq!(found.summary.values, (rows * minutes / 15) as u64, "{layout}");
         match words {
-            Some(words) => assert!(guesses(&found).contains(words), "{layout}"),
+            Some(words) => assert!(guesses(&found).says(words), "{layout}"),
             None => assert_eq!(guesses(&found), "", "{layout}"),
         }
     }
@@ -344,10 +360,10 @@ fn numbered_months_get_the_format_that_reads_them() {
     }
 
     let error = refusal("Month,Consumption (kWh)\n1,30\n2,31\n3,32\n", "");
-    assert!(error.contains("write each with its year"), "{error}");
+    assert!(error.says(phrase!("write each with its year")), "{error}");
     // These rows are hours, although they have a month.
     let error = refusal("Month,Load (kWh)\n1,30\n1,31\n1,32\n2,30\n2,31\n", "");
-    assert!(!error.contains("numbered months"), "{error}");
+    assert!(error.omits(phrase!("numbered months")), "{error}");
 }
 
 #[test]
@@ -371,7 +387,10 @@ fn months_beside_a_year_are_recognised_under_any_heading() {
     for heading in ["Monate", "Kuukausi", "MM", "Periode", "Nr.", ""] {
         for periods in [(6..20).collect(), (0..5).collect(), Vec::from_iter((6..20).rev())] {
             let file = table(heading, 12, &periods);
-            assert!(advice(&file).ends_with("use --time-format \"%Y %m\""), "{file}");
+            assert!(
+                advice(&file).says_last(phrase!("use --time-format \"%Y %m\"")),
+                "{file}"
+            );
             let found = read(
                 "a.csv",
                 file.as_bytes(),
@@ -400,8 +419,8 @@ fn times_across_the_heading_are_pointed_out() {
                 sensor.in,grid_consumption,kWh,0.2,,0.4\nsensor.out,grid_return,kWh,0,1.5,0\n";
     let error = refusal(file, "");
     assert!(
-        error.starts_with("line 1: the times run across the heading"),
+        error.says_first(phrase!("line 1: the times run across the heading")),
         "{error}"
     );
-    assert!(error.contains("transpose"), "{error}");
+    assert!(error.says(phrase!("transpose")), "{error}");
 }

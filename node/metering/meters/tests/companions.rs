@@ -1,5 +1,7 @@
 //! Columns beside a metered one that must not be added to it.
 
+use phrases::phrase;
+
 use crate::support::{DRAWN, IGNORE, kwh, load, quarters, read, read_as_chosen, read_as_suggested, surplus};
 
 const VIENNA: &str = "time_zone = 'Europe/Vienna'";
@@ -22,7 +24,7 @@ fn heat_forecasts_limits_and_prices_are_listed_and_not_booked() {
         ("Export limit (kW)", "limit"),
         ("Export earnings", "price"),
         ("Feed-in tariff", "price"),
-        ("Solar radiation", "not energy"),
+        ("Solar radiation", phrase!("not energy")),
         ("Spotpris (\u{f6}re/kWh)", "price"),
     ] {
         let read = read(
@@ -158,7 +160,7 @@ fn rows_of_forecasts_are_not_added_to_metered_rows() {
     );
     let read = read("a.csv", file.as_bytes(), VIENNA);
     assert_eq!(read.totals(), (6_000, 0));
-    read.assert_notes("Import forecast (forecast");
+    read.assert_notes(phrase!("Import forecast (forecast"));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use meters::{Layout, Seams};
+use phrases::{Says as _, phrase};
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -56,13 +57,15 @@ fn a_dropped_jump_is_a_question_that_the_limit_answers() {
     let file = file(900, 60, |at| 900_000 + 50 * at + 30_000 * i64::from(at > 20));
     let guessed = read("a.csv", &file, COUNTER);
     assert_eq!(guessed.totals(), (2_950, 0));
-    guessed.assert_notes("below 43.5 kW, with 30.050 kWh at stake (otherwise use --max-kw");
+    guessed.assert_notes(phrase!(
+        "below 43.5 kW, with 30.050 kWh at stake (otherwise use --max-kw"
+    ));
     let with = |kw| read("a.csv", &file, &answer(&draft(&file, SURE), &[("max_kw", kw)]));
     assert_eq!(
         [with("150").totals().0, with("'4.6'").totals().0],
         [33_000, 2_950]
     );
-    with("4.6").assert_notes("not taken: 30.050 kWh of the jump");
+    with("4.6").assert_notes(phrase!("not taken: 30.050 kWh of the jump"));
 }
 
 #[test]
@@ -92,7 +95,7 @@ fn a_leap_that_sets_the_limit_itself_is_a_question_and_old_layouts_answer_it() {
 #[track_caller]
 fn confirmed(file: &[u8], layout: &str, words: &str) -> Read {
     let draft = draft(file, layout);
-    assert!(draft.contains(words), "{draft}");
+    assert!(draft.says(words), "{draft}");
     try_read("a.csv", file, &draft.replace("\"?\"", "true")).expect("a table")
 }
 
@@ -103,22 +106,26 @@ fn restarts_are_evident_if_they_are_daily_and_otherwise_a_question() {
     let once = file(HOUR, 8, |at| 1_000 * at * i64::from(at != 4));
     let with = |restarts| answer(&draft(&once, SURE), &[("restarts", restarts)]);
     assert_eq!(read("a.csv", &once, &with("false")).totals(), (8_000, 0));
-    let restarting = confirmed(&once, &with("true"), "is new energy");
+    let restarting = confirmed(&once, &with("true"), phrase!("is new energy"));
     assert_eq!(restarting.totals(), (11_000, 0));
-    read("a.csv", &once, COUNTER).assert_notes("3.000 kWh at stake (otherwise use --restarts true)");
+    read("a.csv", &once, COUNTER).assert_notes(phrase!("3.000 kWh at stake (otherwise use --restarts true)"));
 }
 
 #[test]
 fn a_counter_that_runs_backwards_is_a_question_whatever_else_is_stated() {
     // The small falls would pass for a glitch, and the large ones for a lasting fault.
-    for (fall, stake) in [(100, "0.300 kWh at stake"), (2_000, "6.000 kWh at stake")] {
+    for (fall, stake) in [
+        (100, phrase!("0.300 kWh at stake")),
+        (2_000, phrase!("6.000 kWh at stake")),
+    ] {
         let file = file(HOUR, 24, |at| {
             5_000_000 + 400 * at - (400 + fall) * (at - 10).clamp(0, 3)
         });
         let layout = format!("{SURE}max_kw = 30\nrestarts = false\n");
         let draft = draft(&file, &layout);
-        let what = "a counter that keeps falling is faulty, and shows no energy in the other direction";
-        assert!(draft.contains(what), "{draft}");
+        let what =
+            phrase!("a counter that keeps falling is faulty, and shows no energy in the other direction");
+        assert!(draft.says(what), "{draft}");
         try_read("a.csv", &file, COUNTER)
             .expect("a table")
             .assert_notes(stake);
@@ -349,11 +356,11 @@ fn a_count_that_returns_after_a_false_zero_is_a_question() {
         let denied = read("a.csv", &file, &answer(&draft, &[("restarts", "false")]));
         assert_eq!(denied.totals(), (9_600, 0));
 
-        read("a.csv", &file, COUNTER).assert_notes("(otherwise use --restarts false)");
+        read("a.csv", &file, COUNTER).assert_notes(phrase!("(otherwise use --restarts false)"));
         confirmed(
             &file,
             &answer(&draft, &[("restarts", "true")]),
-            "a counter's return",
+            phrase!("a counter's return"),
         );
     }
 }
@@ -433,7 +440,7 @@ fn a_stated_limit_allows_a_catch_up_over_the_whole_standstill() {
     let mut counted = confirmed(
         file.as_bytes(),
         &format!("{SURE}max_kw = 15"),
-        "is energy, and no new meter",
+        phrase!("is energy, and no new meter"),
     );
     counted.values.sort_by_key(|value| value.epoch);
 
@@ -441,7 +448,7 @@ fn a_stated_limit_allows_a_catch_up_over_the_whole_standstill() {
     assert!(found.eq((0..960).map(|at| (500, (100..800).contains(&at)))));
 
     let limited = try_read("a.csv", file.as_bytes(), &format!("{SURE}max_kw = 1.9")).expect("a table");
-    limited.assert_notes("not taken: 350.000 kWh of the jump");
+    limited.assert_notes(phrase!("not taken: 350.000 kWh of the jump"));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Rows of whole days, numbered intervals of a day, and years of two digits.
 
+use phrases::{Says as _, phrase};
+
 use crate::support::{JUNE, load, question, read, read_as_suggested, try_read};
 
 const VIENNA: &str = "time_zone = 'Europe/Vienna'";
@@ -69,7 +71,7 @@ fn intervals_may_be_numbered_in_a_column() {
     assert!(
         mixed.expect("readable").summary.problems[0]
             .reason
-            .contains("split")
+            .says(phrase!("split"))
     );
 }
 

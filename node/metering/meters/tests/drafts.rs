@@ -1,6 +1,7 @@
 //! A draft shows a file as it is, asks only what matters, and its answers are obeyed.
 
 use meters::Layout;
+use phrases::{Says as _, phrase};
 
 use crate::support::{answer, clock, guessing, load, quarters, read, read_or_draft, save, try_read};
 
@@ -51,7 +52,8 @@ fn a_denied_guess_stops_the_reader_and_says_what_to_write() {
             );
             let message = refusal(&file, &denied);
             assert!(
-                message.starts_with("the layout denies") && message.ends_with("inverted = [\"Usage (Wh)\"]"),
+                message.says_first(phrase!("the layout denies"))
+                    && message.ends_with("inverted = [\"Usage (Wh)\"]"),
                 "{message}"
             );
             save("a.csv", &file, &denied).expect_err("it is denied");
@@ -65,17 +67,20 @@ fn a_denied_guess_stops_the_reader_and_says_what_to_write() {
     let mut file = table("Usage (Wh)", |at| load(at).to_string());
     file.extend(b"later;500\n");
     let denied = format!("{BERLIN}accepted.'rows without a time have no further energy' = false");
-    assert!(refusal(&file, &denied).ends_with("use a file in which these rows have their times"));
+    assert!(refusal(&file, &denied).says_last(phrase!("use a file in which these rows have their times")));
 }
 
 #[test]
 fn a_denial_outlives_drafts_and_saved_layouts() {
     let (file, denied) = (negative("Usage (Wh)", false), format!("{ALL_NEGATIVE} = false\n"));
     let completed = answer(&draft(&file, &denied), &[]);
-    assert!(refusal(&file, &completed).starts_with("the layout denies"));
+    assert!(refusal(&file, &completed).says_first(phrase!("the layout denies")));
     let positive = table("Usage (Wh)", |at| load(at).to_string());
     let saved = save("a.csv", &positive, &format!("{BERLIN}{denied}")).expect("saved");
-    assert!(refusal(&file, &saved).starts_with("the layout denies"), "{saved}");
+    assert!(
+        refusal(&file, &saved).says_first(phrase!("the layout denies")),
+        "{saved}"
+    );
 }
 
 #[test]
@@ -84,18 +89,21 @@ fn a_draft_shows_signs() {
         if at == 7 { -65_535 } else { load(at) }.to_string()
     });
     for (file, figures) in [
-        (with_code, "numbers from -65535 to 520 that add up to -29867.000"),
+        (
+            with_code,
+            phrase!("numbers from -65535 to 520 that add up to -29867.000"),
+        ),
         (
             negative("Channel (Wh)", false),
-            "-36.000 kWh, in numbers from -520 to -240",
+            phrase!("-36.000 kWh, in numbers from -520 to -240"),
         ),
         (
             negative("Channel (W)", true),
-            "0.000 kWh and -8.917 kWh, in numbers from -520 to 1",
+            phrase!("0.000 kWh and -8.917 kWh, in numbers from -520 to 1"),
         ),
     ] {
         let draft = draft(&file, SURE);
-        assert!(draft.contains(figures), "{draft}");
+        assert!(draft.says(figures), "{draft}");
     }
 }
 

@@ -1,5 +1,7 @@
 //! Energy is left out only if every row allows it, and no column that varies goes unmentioned.
 
+use phrases::{Says as _, phrase};
+
 use crate::support::{
     DRAWN, IGNORE, clock, kwh, load, quarters, question, read, read_as_chosen, read_as_suggested, read_by,
     surplus, try_read,
@@ -44,7 +46,7 @@ fn a_single_row_beyond_the_sample_refutes_that_a_column_is_contained() {
         let layout = format!("{UTC}\nflow = 'drawn'");
         assert_ne!(read("a.csv", &file(usual), &layout).summary.skipped, []);
         let (asked, _) = question("a.csv", &file(odd), &layout);
-        assert!(asked.starts_with("line 1102: "), "{asked}");
+        assert!(asked.says_first(phrase!("line 1102: ")), "{asked}");
     }
 }
 
@@ -148,7 +150,7 @@ fn one_row_refutes_that_a_counter_a_power_or_a_subtotal_is_contained() {
     }
     let [whole, lacking] = [0..0, 50..51].map(|lost| newest_first(&repeated(REPETITIONS[0], lost)));
     assert_eq!(read("a.csv", &whole, UTC).totals(), (450_000, 0));
-    assert!(question("a.csv", &lacking, UTC).0.contains("more energy"));
+    assert!(question("a.csv", &lacking, UTC).0.says(phrase!("more energy")));
 }
 
 #[test]
@@ -180,7 +182,7 @@ fn momentary_power_is_compared_over_hours() {
     assert!(
         question("a.csv", &repeated(power, 1_100..1_110), UTC)
             .0
-            .contains("more energy")
+            .says(phrase!("more energy"))
     );
 }
 
@@ -197,7 +199,11 @@ fn a_total_counter_must_keep_up_with_its_tariffs() {
             })
         };
         assert_eq!(read("a.csv", &file(1_200), UTC).totals(), (450_000, 0));
-        assert!(question("a.csv", &file(1_100), UTC).0.starts_with("line 1103: "));
+        assert!(
+            question("a.csv", &file(1_100), UTC)
+                .0
+                .says_first(phrase!("line 1103: "))
+        );
     }
 }
 
@@ -257,8 +263,8 @@ fn unknown_flags_and_texts_are_asked_about_or_listed() {
         estimates(&file, &format!("{UTC}\ncolumns.Quality.estimated = []")),
         [0; 0]
     );
-    read("a.csv", &flagged("Status", ["OK", "Fault"]), UTC).assert_notes("\"Fault\" in Status");
-    read("a.csv", &flagged("Weather", ["dry", "wet"]), UTC).assert_notes("Weather (text");
+    read("a.csv", &flagged("Status", ["OK", "Fault"]), UTC).assert_notes(phrase!("\"Fault\" in Status"));
+    read("a.csv", &flagged("Weather", ["dry", "wet"]), UTC).assert_notes(phrase!("Weather (text"));
 }
 
 #[test]
@@ -267,7 +273,7 @@ fn a_late_flag_without_a_grade_is_named_and_not_measured() {
         format!("{};{}", load(at), if at == 1_100 { "N/A" } else { "Actual" })
     });
     assert_eq!(estimates(&file, UTC), [load(1_100)]);
-    read("a.csv", &file, UTC).assert_notes("\"N/A\" in ReadType");
+    read("a.csv", &file, UTC).assert_notes(phrase!("\"N/A\" in ReadType"));
     assert_eq!(
         estimates(&file, &format!("{UTC}\ncolumns.ReadType.estimated = []")),
         [0; 0]
@@ -310,7 +316,7 @@ fn ids_tell_meters_apart_or_are_a_question() {
 fn the_suggested_column_of_a_table_without_heading_has_the_values() {
     let file = quarters(8, |at| format!("1;{};;{};", load(at), at % 2));
     let (_, answer) = question("a.csv", file.as_bytes(), UTC);
-    assert!(answer.contains("\"column 3\""), "{answer}");
+    assert!(answer.says(phrase!("\"column 3\"")), "{answer}");
 }
 
 #[test]
@@ -343,7 +349,7 @@ fn the_communitys_zone_is_an_assumption_that_strict_reading_accepts() {
         &layout,
     );
     read.expect("accepted")
-        .assert_notes("from your settings: times are those of Asia/Tokyo");
+        .assert_notes(phrase!("from your settings: times are those of Asia/Tokyo"));
 }
 
 #[test]
@@ -355,5 +361,5 @@ fn a_remark_is_no_heading_and_a_first_row_without_a_time_is_listed() {
     );
     let read = read("a.csv", file.as_bytes(), UTC);
     assert_eq!(read.totals(), (8, 0));
-    read.assert_notes("line 3 (no time)");
+    read.assert_notes(phrase!("line 3 (no time)"));
 }

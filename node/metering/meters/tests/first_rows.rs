@@ -1,5 +1,7 @@
 //! What stands at the top of a table, or in a column of steps, changes none of its values unnoticed.
 
+use phrases::phrase;
+
 use crate::support::{clock, load, read, try_read};
 
 const SURE: &str = "time_zone = 'Europe/Berlin'\nno_guess = true\n";
@@ -144,6 +146,7 @@ fn a_broken_first_time_is_no_heading() {
         .map(|at| format!("{};{}\n", clock(at), load(at)))
         .collect();
     let layout = "time_zone = 'UTC'\nunit = 'Wh'\nflow = 'drawn'\nstamp = 'start'";
-    read("a.csv", format!("########;412\n{rows}").as_bytes(), layout)
-        .assert_notes("rows without a time have no further energy, with 0.412 kWh at stake");
+    read("a.csv", format!("########;412\n{rows}").as_bytes(), layout).assert_notes(phrase!(
+        "rows without a time have no further energy, with 0.412 kWh at stake"
+    ));
 }

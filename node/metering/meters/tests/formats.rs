@@ -13,6 +13,7 @@ mod sheets;
 use std::io::Write as _;
 
 use meters::{Error, Report, Value};
+use phrases::Says as _;
 
 use crate::support::guessing;
 
@@ -77,7 +78,7 @@ impl Read {
     fn assert_note(&self, part: &str) {
         let notes = self.summary.notes();
         assert!(
-            notes.iter().any(|note| note.contains(part)),
+            notes.iter().any(|note| note.says(part)),
             "{part:?} is not in {notes:?}"
         );
     }
@@ -107,5 +108,5 @@ fn assert_refused(bytes: impl AsRef<[u8]>, part: &str) {
         Err(error) => error.to_string(),
         Ok(read) => format!("{:?}", read.summary.problems),
     };
-    assert!(message.contains(part), "{part:?} is not in {message}");
+    assert!(message.says(part), "{part:?} is not in {message}");
 }

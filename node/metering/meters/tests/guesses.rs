@@ -2,6 +2,7 @@
 //! everything.
 
 use meters::{Draft, Layout, Reason};
+use phrases::{Says as _, phrase};
 
 use crate::support::{
     JUNE, Read, answer, clock, guessing, path, question, read, read_by, read_or_draft, save, try_read,
@@ -211,7 +212,7 @@ fn a_draft_covers_further_tables_and_missing_headings() {
         assert!(
             question("a.csv", &shifted, BERLIN)
                 .0
-                .contains("more cells than the heading")
+                .says(phrase!("more cells than the heading"))
         );
         assert_eq!(
             after_one_edit(&shifted, "", &[("heading_offset", "1")]).totals(),
@@ -241,7 +242,9 @@ fn a_guess_is_a_warning_with_its_energy_or_is_refused() {
             .eq([Some(USED / 4), Some(USED)])
     );
     assert_eq!(guessed.summary.skipped[0].basis, Reason::Guessed);
-    guessed.assert_notes("warning: assumed that Delivered (Wh) is drawn, with 28.800 kWh at stake");
+    guessed.assert_notes(phrase!(
+        "warning: assumed that Delivered (Wh) is drawn, with 28.800 kWh at stake"
+    ));
     let truth = [("Delivered (Wh)", DRAWN), ("Garage (Wh)", DRAWN)];
     assert_eq!(
         after_one_edit(&file, "no_guess = true", &truth).totals(),
@@ -258,7 +261,7 @@ fn a_guess_is_a_warning_with_its_energy_or_is_refused() {
         Layout::from_toml(&open)
             .expect_err("it is open")
             .message()
-            .contains("is still")
+            .says(phrase!("is still"))
     );
     let answered = Layout::from_toml(&answer(&open, &truth)).expect("a layout");
     assert_eq!(
@@ -298,7 +301,11 @@ fn a_shape_raises_a_question_and_never_answers_it() {
         );
     }
     let beside_zeros = table("Time;Usage (Wh);Production (Wh)", |hour| [sun(hour), 0]);
-    assert!(question("a.csv", &beside_zeros, BERLIN).0.contains("solar roof"));
+    assert!(
+        question("a.csv", &beside_zeros, BERLIN)
+            .0
+            .says(phrase!("solar roof"))
+    );
     let counters = lines("entity_id,state,last_changed", 98, |at| {
         let (side, hour) = (at / 49, at % 49);
         format!(
@@ -321,7 +328,7 @@ fn consumption_that_follows_the_sun_under_a_clear_heading_is_read_unless_guesses
     });
     let guessed = read("a.csv", &file, BERLIN);
     assert_eq!(guessed.totals(), (USED + MADE, 0));
-    guessed.assert_notes("although it follows the sun, with 57.600 kWh at stake");
+    guessed.assert_notes(phrase!("although it follows the sun, with 57.600 kWh at stake"));
     let truth = [("Wallbox_2_load_Wh", FED_IN)];
     assert_eq!(
         after_one_edit(&file, "no_guess = true", &truth).totals(),
@@ -344,7 +351,10 @@ fn leaving_out_a_possible_load_is_a_guess() {
     ] {
         let guessed = read("a.csv", &file(name), BERLIN);
         assert_eq!(guessed.totals(), (USED, 0));
-        guessed.assert_notes(&format!("warning: assumed that {name} has no further energy"));
+        guessed.assert_notes(phrase!(
+            "warning: assumed that {name} has no further energy",
+            name
+        ));
         assert_eq!(after_one_edit(&file(name), &sure, &[]).totals(), (USED, 0));
         assert_eq!(
             after_one_edit(&file(name), &sure, &[(name, DRAWN)]).totals(),
@@ -407,7 +417,7 @@ fn the_meters_of_a_saved_layout_may_have_the_same_curve() {
 #[test]
 fn negative_consumption_can_be_stated() {
     let file = table("Start;Usage (Wh)", |hour| [-load(hour)]);
-    read("a.csv", &file, BERLIN).assert_notes("all its numbers are negative");
+    read("a.csv", &file, BERLIN).assert_notes(phrase!("all its numbers are negative"));
     assert_eq!(
         read("a.csv", &file, &format!("{BERLIN}inverted = ['Usage (Wh)']")).totals(),
         (USED, 0)
@@ -419,7 +429,7 @@ fn power_at_irregular_times_holds_only_if_the_layout_says_so() {
     let on_a_grid = lines("Start;Usage (W)", 9, |at| {
         format!("{};{}", clock(at * at), load(at))
     });
-    assert!(question("a.csv", &on_a_grid, BERLIN).0.contains("irregular"));
+    assert!(question("a.csv", &on_a_grid, BERLIN).0.says(phrase!("irregular")));
     let rows = [
         "00:00,600",
         "01:00,1200",
@@ -457,7 +467,7 @@ fn a_long_row_is_a_sum_only_of_rows_that_exist() {
         assert!(
             question("a.csv", &with_sum(9), &sure)
                 .0
-                .contains("9.000 kWh at stake")
+                .says(phrase!("9.000 kWh at stake"))
         );
     }
     let sum_first = |sum: i64| {
@@ -542,7 +552,7 @@ fn a_counter_that_allows_two_readings_is_a_guess() {
         let draft = read_or_draft("a.csv", &file, layout)
             .map(|read| read.totals())
             .expect_err(finding);
-        assert!(draft.contains(finding), "{draft}");
+        assert!(draft.says(finding), "{draft}");
     };
     asks(|hour| steady(hour) * i64::from(hour > 0), "max_kw = ");
     asks(
@@ -552,7 +562,7 @@ fn a_counter_that_allows_two_readings_is_a_guess() {
     asks(|hour| [1, 7, 1, 7, 14, 20][hour % 6] * 1_000, "restarts = ");
     asks(
         |hour| steady(hour) - (0..hour).map(sun).sum::<i64>(),
-        "keeps falling",
+        phrase!("keeps falling"),
     );
 }
 
@@ -652,14 +662,14 @@ fn a_layout_states_the_format_of_the_times() {
     assert_is_the_load(&ends, "time_format = '%Y%m%d%H'");
     let mixed = [&ends[..], b"03.06.2026 01:00;5\n"].concat();
     for (format, words) in [
-        ("%Y%m%d%H", "line 50"),
-        ("%F", "no cell has"),
-        ("%", "no cell has"),
+        ("%Y%m%d%H", phrase!("line 50")),
+        ("%F", phrase!("no cell has")),
+        ("%", phrase!("no cell has")),
     ] {
         let error = try_read("a.csv", &mixed, &format!("{BERLIN}time_format = '{format}'"))
             .err()
             .expect("refused");
-        assert!(error.to_string().contains(words), "{error}");
+        assert!(error.to_string().says(words), "{error}");
     }
 }
 

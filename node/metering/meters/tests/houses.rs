@@ -1,6 +1,7 @@
 //! Exports of inverters and energy managers: directions and consistent pairs of columns.
 
 use meters::{Error, Report, Value};
+use phrases::{Says as _, phrase};
 
 use crate::support::guessing;
 
@@ -48,7 +49,7 @@ fn a_house_is_counted_once() {
     );
     let said = summary.to_string();
     assert!(
-        said.contains("(the house's consumption and production)"),
+        said.says(phrase!("(the house's consumption and production)")),
         "{said}"
     );
     for name in ["Netzbezug [kW]", "Netzeinspeisung [kW]", "Akkubeladung [kW]"] {
@@ -67,7 +68,11 @@ fn a_house_is_counted_once() {
         "",
         &[(JUNE, 0), (JUNE, 100), (JUNE + 1, -200), (JUNE + 1, 0)],
     );
-    assert!(summary.to_string().contains("(import from the grid and export)"));
+    assert!(
+        summary
+            .to_string()
+            .says(phrase!("(import from the grid and export)"))
+    );
 }
 
 #[test]
@@ -130,7 +135,7 @@ fn production_is_fed_in_whatever_it_is_called() {
         let text = format!("Time,{heading}\n2026-06-01 00:00,0.4\n2026-06-01 00:15,0.8\n");
         let asked = asks(&text, "");
         assert!(
-            asked.ends_with("could be drawn or fed in: --flow drawn or --flow fed-in"),
+            asked.says_last(phrase!("could be drawn or fed in: --flow drawn or --flow fed-in")),
             "{asked}"
         );
         reads(&text, "flow = 'fed-in'", &[(JUNE, -100), (JUNE + 1, -200)]);

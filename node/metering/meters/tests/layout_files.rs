@@ -1,6 +1,7 @@
 //! The format of layout files.
 
 use meters::Layout;
+use phrases::{Says as _, phrase};
 
 /// Every key, as `--save-layout` writes it.
 const COMPLETE: &str = r#"
@@ -58,9 +59,9 @@ fn every_key_is_saved_as_it_was_read() {
 fn a_mistake_is_named_with_its_line() {
     for (mistake, message) in [
         ("holds = true", "`hold`"),
-        ("stamp = 'middle'", "expected `start` or `end`"),
-        ("heading_offset = 'one'", "expected u16"),
-        ("accepted = 1", "a list of sentences"),
+        ("stamp = 'middle'", phrase!("expected `start` or `end`")),
+        ("heading_offset = 'one'", phrase!("expected u16")),
+        ("accepted = 1", phrase!("a list of sentences")),
         ("columns = { a = 'begin' }", r#""a": unknown variant `begin`"#),
         (
             "columns = { a = { flwo = 'drawn' } }",
@@ -68,28 +69,31 @@ fn a_mistake_is_named_with_its_line() {
         ),
         (
             "columns = { a = { estimated = ['S'], unit = 'W' } }",
-            "unknown field `unit`",
+            phrase!("unknown field `unit`"),
         ),
-        ("columns = { a = 1 }", "expected a role such as"),
-        ("table = [{ read = { hold = true } }]", "unknown field `hold`"),
+        ("columns = { a = 1 }", phrase!("expected a role such as")),
+        (
+            "table = [{ read = { hold = true } }]",
+            phrase!("unknown field `hold`"),
+        ),
     ] {
         let error = Layout::from_toml(&format!("no_guess = true\n{mistake}")).expect_err(mistake);
-        assert!(error.message().contains(message), "{error}");
-        assert!(error.to_string().contains("line 2"), "{error}");
+        assert!(error.message().says(message), "{error}");
+        assert!(error.to_string().says(phrase!("line 2")), "{error}");
     }
 }
 
 #[test]
 fn a_saved_tables_entry_must_have_an_effect() {
     for (entry, message) in [
-        ("b = {}", "not among its table's `headings`"),
+        ("b = {}", phrase!("not among its table's `headings`")),
         (
             "a = { negative = 'drawn' }",
-            "belongs in the layout's own `columns`",
+            phrase!("belongs in the layout's own `columns`"),
         ),
     ] {
         let text = format!("[[table]]\nheadings = ['a']\nread.columns.{entry}");
         let error = Layout::from_toml(&text).expect_err(entry);
-        assert!(error.message().contains(message), "{error}");
+        assert!(error.message().says(message), "{error}");
     }
 }

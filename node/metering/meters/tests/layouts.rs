@@ -1,6 +1,7 @@
 //! Common table layouts, with made-up values.
 
 use meters::{Error, Report, Value};
+use phrases::{Only, Says as _, phrase};
 
 use crate::support::guessing;
 
@@ -28,7 +29,7 @@ fn reads(text: &str, layout: &str, expected: &[(u64, i64)]) -> Report {
 fn asks(text: &str, flag: &str) {
     let (values, summary) = read(text.as_bytes(), "");
     match summary {
-        Err(Error::Ask { flag: asked, .. }) => assert!(asked.contains(flag), "{asked}"),
+        Err(Error::Ask { flag: asked, .. }) => assert!(asked.says(flag), "{asked}"),
         other => panic!("{other:?}"),
     }
     assert_eq!(values, [], "nothing is guessed meanwhile");
@@ -222,9 +223,13 @@ fn bad_rows_are_named_and_the_others_read() {
     assert_eq!(
         problems,
         [
-            "line 3: \"kaputt\" in Verbrauch (kWh) is not a number like 1234,5",
-            "line 4: \"01.06.2026 00:75\" is not a valid time",
-            "line 6: the quarter-hour from 2026-05-31T22:30:00Z has a value of the same meter in an earlier row",
+            Only(phrase!(
+                "line 3: \"kaputt\" in Verbrauch (kWh) is not a number like 1234,5"
+            )),
+            Only(phrase!("line 4: \"01.06.2026 00:75\" is not a valid time")),
+            Only(phrase!(
+                "line 6: the quarter-hour from 2026-05-31T22:30:00Z has a value of the same meter in an earlier row"
+            )),
         ]
     );
 }
@@ -313,7 +318,7 @@ fn headings_come_in_many_languages() {
     // Two columns in words that nobody here knows: one may be the other way round.
     asks(
         "Datum;Zeit;Abc (kWh);Xyz (kWh)\n01.06.2026;00:00;0,1;0\n01.06.2026;00:15;0,2;0\n",
-        "--layout FILE with columns",
+        phrase!("--layout FILE with columns"),
     );
 }
 

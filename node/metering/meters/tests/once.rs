@@ -1,5 +1,7 @@
 //! Energy counts once, however many columns, rows and tables show it.
 
+use phrases::{Says as _, phrase};
+
 use crate::support::{
     DRAWN, IGNORE, clock, kwh, load, quarters, question, read, read_as_chosen, read_as_suggested, surplus,
     try_read, workbook,
@@ -385,7 +387,7 @@ fn power_in_its_own_rows_is_compared() {
     };
     let same = read("a.csv", &file("1.5.0", load), UTC);
     assert_eq!(same.totals(), (36_000, 0));
-    assert!(!same.summary.notes().concat().contains("add up"));
+    assert!(same.summary.notes().concat().omits(phrase!("add up")));
     let differing = file("1.5.0", by_day);
     assert_eq!(
         read_as_suggested("a.csv", &differing, UTC).totals(),
@@ -397,7 +399,7 @@ fn power_in_its_own_rows_is_compared() {
         read("a.csv", &differing, &format!("{UTC}\n{by_power}")).totals(),
         (36_000, 0)
     );
-    read("a.csv", &file("1.29.0", by_day), UTC).assert_notes("1.29.0 in kW has more energy");
+    read("a.csv", &file("1.29.0", by_day), UTC).assert_notes(phrase!("1.29.0 in kW has more energy"));
 }
 
 #[test]
@@ -448,7 +450,7 @@ fn listed_columns_of_power_and_energy_add_up() {
         let layout = format!("{UTC}\ncolumns = {{ '{energy}' = {DRAWN}, '{power}' = {DRAWN} }}");
         let read = read("a.csv", file.as_bytes(), &layout);
         assert_eq!(read.meters(), [("a", 3_960)], "{power}");
-        read.assert_notes("is a further load");
+        read.assert_notes(phrase!("is a further load"));
     }
 }
 
@@ -468,5 +470,5 @@ fn a_further_column_beside_both_directions() {
         (12_000, 0)
     );
     read("a.csv", &file("Wallbox (kW)"), UTC)
-        .assert_notes("Wallbox (kW) (power beside energy, not compared)");
+        .assert_notes(phrase!("Wallbox (kW) (power beside energy, not compared)"));
 }

@@ -3,6 +3,7 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use phrases::{Says as _, phrase};
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 use crate::support::{answer, read_or_draft};
@@ -197,7 +198,7 @@ fn an_answer_that_the_file_contradicts_stops_the_reader() {
     let layout = answer(&draft.expect_err("a question"), &[("time_zone", "'Asia/Tokyo'")]);
     let second = crate::support::question("a.csv", file.as_bytes(), &layout).0;
     assert!(
-        second.contains("contradicts the time zone Asia/Tokyo"),
+        second.says(phrase!("contradicts the time zone Asia/Tokyo")),
         "{second}"
     );
 }

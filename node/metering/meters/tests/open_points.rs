@@ -3,6 +3,7 @@
 use jiff::ToSpan as _;
 use jiff::civil::date;
 use meters::{Error, Layout};
+use phrases::{Says as _, phrase};
 
 use crate::support::{Read, answer, load, quarters, read_by, surplus, workbook};
 
@@ -117,7 +118,7 @@ fn a_listed_column_counts_or_is_asked_about() {
 
     let equal = day(heading, |at| format!("{0};{0}", load(at)));
     let draft = draft(&equal, &layout);
-    assert!(draft.contains("although the layout lists it"), "{draft}");
+    assert!(draft.says(phrase!("although the layout lists it")), "{draft}");
     assert_eq!(totals(&equal, &draft.replace("\"?\"", "true")), (0, 36_000));
 }
 
@@ -128,7 +129,7 @@ fn a_flow_does_not_say_that_all_production_is_fed_in() {
     });
     let draft = draft(&file, &format!("{UTC}flow = 'fed-in'"));
     assert!(
-        draft.contains("all of Production (Wh) is fed into the grid"),
+        draft.says(phrase!("all of Production (Wh) is fed into the grid")),
         "{draft}"
     );
 }

@@ -1,6 +1,7 @@
 //! Like inverters or phases add up, however similar their numbers are, and their true sum counts once.
 
 use meters::Error;
+use phrases::{Says as _, phrase};
 
 use crate::support::{Read, kwh, quarters, read, read_or_draft, save, try_read, workbook};
 
@@ -218,7 +219,7 @@ fn a_saved_fallback_to_a_peer_keeps_its_result_if_that_is_confirmed() {
         .err()
         .expect("a draft");
     assert!(
-        draft.contains("although their headings name two devices"),
+        draft.says(phrase!("although their headings name two devices")),
         "{draft}"
     );
 

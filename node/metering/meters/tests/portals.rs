@@ -1,6 +1,7 @@
 //! Portal tables with codes, shares, sums, several tables and time zones.
 
 use meters::{Error, Report, Value};
+use phrases::{Only, Says as _, phrase};
 
 use crate::support::guessing;
 
@@ -111,7 +112,7 @@ fn reactive_energy_and_gas_are_no_energy_in_mscons() {
     reads(&message("1-1?:1.29.0"), "", &[("M", JUNE, 400)]);
     for code in ["1-1?:3.29.0", "7-20?:99.33.17"] {
         let summary = reads(&message(code), "", &[]);
-        assert_eq!(summary.to_string(), "no values of electric energy");
+        assert_eq!(summary.to_string(), Only(phrase!("no values of electric energy")));
     }
 }
 
@@ -135,7 +136,7 @@ fn another_table_below_is_not_taken_for_more_of_the_same() {
         "",
         &[("home", JUNE, 100), ("home", JUNE + 1, 200)],
     );
-    assert_eq!(summary.skipped_names(), ["the table below line 5"]);
+    assert_eq!(summary.skipped_names(), [Only(phrase!("the table below line 5"))]);
     // On the next page of a report the heading comes again.
     let pages = format!("{quarters}\nZeit;Verbrauch (kWh)\n01.06.2026 00:30;0,3\n");
     reads(
@@ -273,7 +274,7 @@ fn members_may_stand_in_columns_or_in_rows() {
     reads(&rows, layout, &expected);
     assert!(
         asks(&columns, "time_zone = 'Europe/Vienna'")
-            .contains("use --layout FILE with columns = { \"Anna\" = \"?\"")
+            .says(phrase!("use --layout FILE with columns = { \"Anna\" = \"?\""))
     );
 }
 
@@ -302,9 +303,9 @@ fn a_meter_without_an_id_is_called_after_the_file_and_that_is_said() {
     let text = "Zeit;Verbrauch (kWh)\n01.06.2026 00:00;0,1\n01.06.2026 00:15;0,2\n";
     let expected = |meter| [(meter, JUNE, 100), (meter, JUNE + 1, 200)];
     let said = reads(text, "", &expected("home")).to_string();
-    assert!(said.contains("1 meter (home, after the file)"), "{said}");
+    assert!(said.says(phrase!("1 meter (home, after the file)")), "{said}");
     let said = reads(text, "meter = 'M'", &expected("M")).to_string();
-    assert!(said.contains("1 meter, "), "{said}");
+    assert!(said.says(phrase!("1 meter, ")), "{said}");
 }
 
 #[test]
@@ -315,7 +316,7 @@ fn a_heading_may_name_its_clock() {
         "stamp = 'start'",
         &[("home", JUNE, 100), ("home", JUNE + 1, 200)],
     );
-    assert!(asks(&text.replace("UTC", "MEZ"), "").contains("could hold all year"));
+    assert!(asks(&text.replace("UTC", "MEZ"), "").says(phrase!("could hold all year")));
 }
 
 #[test]

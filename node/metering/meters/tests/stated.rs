@@ -1,5 +1,7 @@
 //! What a file states wins over options and inferences, and missing rows stay gaps.
 
+use phrases::{Says as _, phrase};
+
 use crate::support::{
     DRAWN, FED_IN, JUNE, Read, clock, kwh, load, path, quarters, question, read, read_as_chosen,
     read_as_suggested, try_read,
@@ -86,7 +88,7 @@ fn missing_rows_and_empty_cells_are_gaps() {
     let rows = [0, 5, 10, 15, 25].map(|minute| format!("01.06.2026 00:{minute:02};120"));
     let read = both_ways("Beginn;Bezug (W)", rows.into_iter(), "");
     assert_eq!(read.totals(), (50, 0));
-    read.assert_notes("missing within a quarter-hour at line 6");
+    read.assert_notes(phrase!("missing within a quarter-hour at line 6"));
 }
 
 #[test]
@@ -102,13 +104,13 @@ fn a_stated_zone_wins() {
     ] {
         let read = read("a.csv", &file(heading), "time_zone = 'Europe/Lisbon'");
         assert_eq!(read.values[0].epoch, first, "{heading}");
-        read.assert_notes("Europe/Lisbon (the file says");
+        read.assert_notes(phrase!("Europe/Lisbon (the file says"));
     }
     for heading in ["Start (EST)", "Start (UTC+10)", "Start (CET)"] {
         assert!(
             question("a.csv", &file(heading), "time_zone = 'Europe/Lisbon'")
                 .0
-                .contains("contradicts")
+                .says(phrase!("contradicts"))
         );
     }
 }
@@ -119,7 +121,7 @@ fn a_unit_that_contradicts_the_file_is_a_question() {
         let file = format!("{heading}\n{}", quarters(8, |at| load(at).to_string()));
         let read = read_as_suggested("a.csv", file.as_bytes(), "unit = 'Wh'");
         assert_eq!(read.totals(), (3_000, 0));
-        read.assert_notes("although the file says kWh");
+        read.assert_notes(phrase!("although the file says kWh"));
     }
 }
 
@@ -230,13 +232,13 @@ fn unix_times_are_read_and_other_times_named() {
         let read = both_ways("timestamp,consumption (Wh)", rows, "stamp = 'start'");
         assert_eq!((read.values[0].epoch, read.totals()), (JUNE, (3_000, 0)));
     }
-    assert!(refusal("timestamp,consumption (Wh)\nW23-1 0h,5\n").contains("line 2: \"W23-1 0h\""));
+    assert!(refusal("timestamp,consumption (Wh)\nW23-1 0h,5\n").says(phrase!("line 2: \"W23-1 0h\"")));
 }
 
 #[test]
 fn options_replace_a_heading() {
     let file = quarters(8, |at| kwh(load(at))).replace(' ', ";");
-    assert!(refusal(&file).contains("no heading"));
+    assert!(refusal(&file).says(phrase!("no heading")));
     for layout in [
         "unit = 'kWh'\nflow = 'drawn'",
         "columns = { 'column 3' = { unit = 'kWh' } }",
@@ -256,7 +258,7 @@ fn separators_in_cells_are_text_and_quotes_must_close() {
         let error = refusal(&format!(
             "Start;Import (Wh);Note\n31.05.2026 23:45;5;\"open\n{rest}"
         ));
-        assert!(error.contains("line 2: a quoted cell"), "{error}");
+        assert!(error.says(phrase!("line 2: a quoted cell")), "{error}");
     }
 }
 
@@ -348,6 +350,6 @@ fn a_bearing_is_no_register() {
                 .all(|value| &*value.label == "Power" && !value.estimated),
             "{heading}"
         );
-        found.assert_notes(&format!("not taken: {heading}"));
+        found.assert_notes(phrase!("not taken: {heading}", heading));
     }
 }

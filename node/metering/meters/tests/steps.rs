@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use meters::{Error, Layout};
+use phrases::{Says as _, phrase};
 
 use crate::stated::{VIENNA, missing};
 use crate::support::{Read, clock, question, read, read_by, save, try_read};
@@ -53,7 +54,7 @@ fn a_step_may_change_anywhere_but_power_needs_confirmation() {
                 );
                 assert!(read.values.iter().all(|value| value.drawn == 100));
                 assert!(missing(&read).is_empty());
-                read.assert_notes("the step changes from");
+                read.assert_notes(phrase!("the step changes from"));
                 rows.reverse();
             }
         }
@@ -82,7 +83,7 @@ fn a_regular_loss_of_rows_is_not_filled_in() {
     assert!(
         question("a.csv", &titled("Intervall: 5 min\n"), VIENNA)
             .0
-            .contains("a step of 5 minutes")
+            .says(phrase!("a step of 5 minutes"))
     );
 }
 
@@ -120,5 +121,5 @@ fn a_saved_layout_accepts_only_the_change_that_it_has_seen() {
     };
     assert_eq!(read("a.csv", &short(0), VIENNA).totals(), (1_100, 0));
     let error = read_by_layout_of(&short(0), &short(1)).err().expect("refused");
-    assert!(error.to_string().contains("each power holds"), "{error}");
+    assert!(error.to_string().says(phrase!("each power holds")), "{error}");
 }

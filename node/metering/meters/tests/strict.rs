@@ -1,6 +1,7 @@
 //! Strict reading. That a saved layout reproduces its own file is checked by `support::read`.
 
 use meters::Layout;
+use phrases::{Says as _, phrase};
 
 use crate::support::{JUNE, Read, kwh, load, path, quarters, read, read_by, save, surplus};
 
@@ -14,7 +15,7 @@ fn strictly(file: &str, layout: &str) -> Result<Read, String> {
 #[track_caller]
 fn assert_refused(file: &str, layout: &str, words: &str) {
     let error = strictly(file, layout).err().expect(words);
-    assert!(error.contains(words), "{words}: {error}");
+    assert!(error.says(words), "{words}: {error}");
 }
 
 fn june() -> (String, String) {
@@ -47,22 +48,31 @@ fn a_file_of_another_shape_is_refused() {
     let (file, layout) = june();
     let with = |rows: String| format!("Zeit;Bezug (kWh);Einspeisung (kWh)\n{rows}");
     for (changed, words) in [
-        (file.replace("Bezug (kWh)", "Bezug (Wh)"), "\"Bezug (Wh)\" is new"),
+        (
+            file.replace("Bezug (kWh)", "Bezug (Wh)"),
+            phrase!("\"Bezug (Wh)\" is new"),
+        ),
         (
             file.replace(";Einspeisung (kWh)", ""),
-            "\"Einspeisung (kWh)\" is missing",
+            phrase!("\"Einspeisung (kWh)\" is missing"),
         ),
-        (file.replace(";\n", ";0,1\n"), "Einspeisung (kWh) has values"),
-        (file.replace(";\n", ";;0,1\n"), "column 4 has values"),
+        (
+            file.replace(";\n", ";0,1\n"),
+            phrase!("Einspeisung (kWh) has values"),
+        ),
+        (file.replace(";\n", ";;0,1\n"), phrase!("column 4 has values")),
         (
             file.replace(";0,", ";1."),
-            "1.412 could be a fraction or thousands",
+            phrase!("1.412 could be a fraction or thousands"),
         ),
-        (file.replace(";0,", "Z;0,"), "now have an offset"),
-        (file.split_inclusive('\n').step_by(2).collect(), "1800 seconds"),
+        (file.replace(";0,", "Z;0,"), phrase!("now have an offset")),
+        (
+            file.split_inclusive('\n').step_by(2).collect(),
+            phrase!("1800 seconds"),
+        ),
         (
             with(quarters(12, |at| format!("{},5", 9_000 + at))),
-            "like a counter",
+            phrase!("like a counter"),
         ),
     ] {
         assert_refused(&changed, &layout, words);
@@ -70,7 +80,11 @@ fn a_file_of_another_shape_is_refused() {
     let rows = |register: &str| quarters(8, |at| format!("{register};{}", kwh(load(at))));
     let file = format!("Zeit;Richtung;Wert (kWh)\n{}", rows("Bezug"));
     let layout = save("a.csv", file.as_bytes(), "").expect("saved");
-    assert_refused(&(file + &rows("Einspeisung")), &layout, "\"Einspeisung\" are new");
+    assert_refused(
+        &(file + &rows("Einspeisung")),
+        &layout,
+        phrase!("\"Einspeisung\" are new"),
+    );
 }
 
 #[test]
@@ -140,8 +154,8 @@ fn a_pattern_names_meters_or_says_that_it_adds_up() {
     let one = strictly(&file("A_load_Wh;B_load_Wh"), &format!("meter = 'm'\n{layout}"));
     assert_eq!(one.expect("read").meters(), [("m", 3_960)]);
     for headings in ["load Anna (Wh);load Ben (Wh)", "H1_a_load_Wh;H1_b_load_Wh"] {
-        read("a.csv", file(headings).as_bytes(), layout).assert_notes("add up to one meter");
-        assert_refused(&file(headings), layout, "add up to one meter");
+        read("a.csv", file(headings).as_bytes(), layout).assert_notes(phrase!("add up to one meter"));
+        assert_refused(&file(headings), layout, phrase!("add up to one meter"));
     }
 }
 
@@ -157,7 +171,7 @@ fn a_known_layout_accepts_no_change_of_step() {
         };
         let rows: String = (1..30).chain((30..48).step_by(2)).map(row).collect();
         let file = format!("MPRN,Meter Serial Number,Read Value,Read Type,Read Date and End Time\n{rows}");
-        assert_refused(&file, "", "from 30 to 60 minutes");
+        assert_refused(&file, "", phrase!("from 30 to 60 minutes"));
         assert_eq!(
             strictly(&file, "step_minutes = 30").expect("read").values.len(),
             2 * 38

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use meters::{Error, Layout, Report, Value};
+use phrases::{Says as _, phrase};
 
 /// The first quarter-hour of 1 June 2026 in Vienna.
 pub(crate) const JUNE: u64 = 1_978_072;
@@ -166,7 +167,7 @@ pub(crate) fn read_as_chosen(name: &str, bytes: &[u8], layout: &str, choices: &[
         let open = format!("\"{entry}\" = \"?\"");
         assert!(template.contains(&open), "{entry} is not open in {flag}");
         let error = Layout::from_toml(&template).expect_err("a template is refused");
-        assert!(error.message().contains("is still \"?\""), "{error}");
+        assert!(error.message().says(phrase!("is still \"?\"")), "{error}");
         template = template.replace(&open, &format!("\"{entry}\" = {choice}"));
     }
     read(name, bytes, &format!("{layout}\n{template}"))
@@ -217,7 +218,7 @@ impl Read {
     #[track_caller]
     pub(crate) fn assert_notes(&self, part: &str) {
         let notes = self.summary.notes().join("\n");
-        assert!(notes.contains(part), "{part:?} is not in\n{notes}");
+        assert!(notes.says(part), "{part:?} is not in\n{notes}");
     }
 
     /// What was read, and what the file's `.expected` lists as `epoch,watt-hours[,meter]`.

@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use phrases::{Says as _, phrase};
 
 use crate::support::{
     JUNE, Read, answer, guessing, load, question, read, read_by, read_or_draft, save, try_read,
@@ -124,7 +125,7 @@ fn a_timestamp_is_preferred_to_its_date_and_hour() {
             for file in [first, last] {
                 let found = read("a.csv", file.as_bytes(), STARTS);
                 assert_placed(&found, START, step);
-                found.assert_notes("not taken: date, hour (");
+                found.assert_notes(phrase!("not taken: date, hour ("));
             }
         }
     }
@@ -146,7 +147,7 @@ fn times_that_agree_are_listed_without_a_question() {
         for row in rows {
             let found = read("a.csv", table("Time;Other", start, HOUR, row).as_bytes(), STARTS);
             assert_placed(&found, start, HOUR);
-            found.assert_notes("not taken: Other (");
+            found.assert_notes(phrase!("not taken: Other ("));
         }
     }
 }
@@ -174,7 +175,7 @@ fn times_that_disagree_are_a_question_that_one_edit_answers() {
         let draft = read_or_draft("a.csv", file.as_bytes(), BERLIN)
             .err()
             .expect(&file);
-        assert!(draft.contains("columns.\"Other\" = \"?\""), "{draft}");
+        assert!(draft.says(phrase!("columns.\"Other\" = \"?\"")), "{draft}");
 
         let answered = answer(&draft, &[(right, "'start'")]);
         for layout in [answered, format!("{BERLIN}columns.{right} = 'start'")] {
@@ -204,7 +205,7 @@ fn a_saved_layout_keeps_its_times_unless_the_file_proves_them_wrong() {
 
         let (finding, _) = question("a.csv", with(|at| utc(at, "%F;%-H;%FT%TZ")).as_bytes(), &saved);
         assert!(
-            finding.contains("Europe/Berlin, contradicts timestamp"),
+            finding.says(phrase!("Europe/Berlin, contradicts timestamp")),
             "{finding}"
         );
     }

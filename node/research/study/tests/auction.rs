@@ -1,5 +1,6 @@
 //! The double auction in a study.
 
+use phrases::{Says as _, phrase};
 use study::Study;
 
 use crate::folder::{self, column, community, meters, refused};
@@ -70,7 +71,7 @@ fn under_last_pair_k_also_moves_the_price_of_an_unbalanced_book() {
             .expect("indicators")
             .notes()
             .concat()
-            .contains("`k` matters only")
+            .says(phrase!("`k` matters only"))
     };
     let flat = format!("{UNIFORM}[sweep]\n'market.k' = ['0 %', '100 %']");
     assert!(!has_note(&study) && has_note(&run("", &flat, [-2000, 600, 400], "")));
@@ -188,49 +189,57 @@ fn invalid_files_are_refused_with_their_line() {
     };
     let bids = format!("until = '2026-05-31'\n{UNIFORM}bids = {{ file = 'f.csv' }}");
     for (row, reason) in [
-        ("a,bid,1,0.2", "crosses its own offer in line 2"),
-        ("c,bid,1,0.1", "unknown member"),
-        ("b,bid,1,0.1", "no member on 2026-06-01"),
-        ("a,buy,1,0.1", "expected bid or offer"),
-        ("a,bid,-1,0.1", "whole watt-hours"),
-        ("a,bid,1,NaN", "expected a price"),
-        ("a,bid,1,0,1", "a point in numbers"),
+        ("a,bid,1,0.2", phrase!("crosses its own offer in line 2")),
+        ("c,bid,1,0.1", phrase!("unknown member")),
+        ("b,bid,1,0.1", phrase!("no member on 2026-06-01")),
+        ("a,buy,1,0.1", phrase!("expected bid or offer")),
+        ("a,bid,-1,0.1", phrase!("whole watt-hours")),
+        ("a,bid,1,NaN", phrase!("expected a price")),
+        ("a,bid,1,0,1", phrase!("a point in numbers")),
     ] {
         check(
             &bids,
             &format!("{BIDS}{NOW},a,offer,1,0.2\n{NOW},{row}\n"),
-            &["f.csv: line 3", reason],
+            &[phrase!("f.csv: line 3"), reason],
         );
     }
     check(
         &bids,
         &format!("{BIDS}2026-06-01 10:00,a,bid,1,1"),
-        &["line 2", "with an offset"],
+        &[phrase!("line 2"), phrase!("with an offset")],
     );
     check(
         &bids,
         &format!("{BIDS}2025-06-01T10:00Z,a,bid,1,1"),
-        &["no order falls within"],
+        &[phrase!("no order falls within")],
     );
-    check(&bids, "time,member\n", &["line 1", "no column `side`"]);
+    check(
+        &bids,
+        "time,member\n",
+        &[phrase!("line 1"), phrase!("no column `side`")],
+    );
     check(
         &format!("{bids}\nforecast = 'yesterday'"),
         "",
-        &["community.toml: line 19", "no effect"],
+        &[phrase!("community.toml: line 19"), phrase!("no effect")],
     );
     check(
         &format!("{UNIFORM}bids = 'best'"),
         "",
-        &["line 17", "expected \"tariff\""],
+        &[phrase!("line 17"), phrase!("expected \"tariff\"")],
     );
     let (rest, start) = (
         format!("{UNIFORM}forecast = {{ file = 'f.csv' }}"),
         format!("time,member,net_wh\n{NOW},roof,1\n"),
     );
-    check(&rest, &start, &["f.csv: line 2", "without a forecast for a at"]);
+    check(
+        &rest,
+        &start,
+        &[phrase!("f.csv: line 2"), phrase!("without a forecast for a at")],
+    );
     check(
         &rest,
         &format!("{start}{NOW},roof,2"),
-        &["f.csv: line 3", "a second forecast"],
+        &[phrase!("f.csv: line 3"), phrase!("a second forecast")],
     );
 }

@@ -1,5 +1,6 @@
 //! Batteries and electric cars, on cases that can be computed by hand.
 
+use phrases::{Says as _, phrase};
 use study::Study;
 
 use crate::folder::{self, column, community, meters, refused};
@@ -130,7 +131,7 @@ fn an_initial_charge_lowers_the_bill_and_is_nobodys_production() {
         assert_eq!(numbers(&study, "variants", "bill"), [0.3, 0.15], "{control}");
         assert_eq!(numbers(&study, "variants", "self_sufficiency"), [0.0; 2]);
         let notes = study.assess().expect("assessed").notes();
-        assert!(notes.concat().contains("hold at the start"), "{notes:?}");
+        assert!(notes.concat().says(phrase!("hold at the start")), "{notes:?}");
     }
 
     // The battery delivers 500 Wh from its initial charge, and 250 Wh from the roof.
@@ -149,7 +150,7 @@ fn a_battery_with_an_empty_list_of_trips_is_a_car() {
 
     assert_eq!(numbers(&study, "variants", "bill"), [0.6; 2]);
     let warnings = study.assess().expect("assessed").warnings();
-    assert!(warnings.concat().contains("makes a battery a car"));
+    assert!(warnings.concat().says(phrase!("makes a battery a car")));
 }
 
 const TRIP: &str = "trips = [{ from = '10:30', until = '10:45', days = 'mon', energy = '1 kWh' }]\n";
@@ -208,27 +209,40 @@ fn impossible_batteries_are_refused() {
     let (good, values) = (text(TARIFF, 90, "'own-use'", ""), values());
     let car = good.clone() + TRIP;
     for (text, words) in [
-        (good.replace("90 %", "0 %"), &["line 13", "from 1 % to 100 %"][..]),
-        (good.replace("4 kW", "4 kWh"), &["line 16", "\"5 kW\""]),
-        (good.replace("a*", "c*"), &["line 14", "no member matches"]),
-        (good.replace("own-use", "best"), &["line 18", "own-bill"]),
-        (good.clone() + "feeds_back = true", &["add `trips`"]),
+        (
+            good.replace("90 %", "0 %"),
+            &[phrase!("line 13"), phrase!("from 1 % to 100 %")][..],
+        ),
+        (good.replace("4 kW", "4 kWh"), &[phrase!("line 16"), "\"5 kW\""]),
+        (
+            good.replace("a*", "c*"),
+            &[phrase!("line 14"), phrase!("no member matches")],
+        ),
+        (good.replace("own-use", "best"), &[phrase!("line 18"), "own-bill"]),
+        (good.clone() + "feeds_back = true", &[phrase!("add `trips`")]),
         (
             good.clone() + "initial = '3 kWh'",
-            &["at most the `capacity` of 2000 Wh"],
+            &[phrase!("at most the `capacity` of 2000 Wh")],
         ),
-        (car.replace("10:30", "10:20"), &["line 19", "quarter-hour"]),
-        (car.replace("energy", "buy"), &["a trip has no `buy`"]),
+        (
+            car.replace("10:30", "10:20"),
+            &[phrase!("line 19"), "quarter-hour"],
+        ),
+        (car.replace("energy", "buy"), &[phrase!("a trip has no `buy`")]),
         (
             car.replace("4 kW", "1 kW") + "initial = '0 Wh'",
-            &["1 June 2026 10:30", "needs 1000 Wh", "at most 450 Wh"],
+            &[
+                phrase!("1 June 2026 10:30"),
+                phrase!("needs 1000 Wh"),
+                phrase!("at most 450 Wh"),
+            ],
         ),
         (
             car.replace(
                 "kWh' }]",
                 "kWh' }, { from = '10:00', until = '11:00', energy = '0 Wh' }]",
             ),
-            &["after the previous one"],
+            &[phrase!("after the previous one")],
         ),
     ] {
         refused(&text, &[("m.csv", &values)], words);
@@ -247,19 +261,31 @@ fn a_schedule_is_followed_or_refused_with_its_line() {
         [1_000.0, 1_000.0, 600.0, 0.0]
     );
     for (from, to, words) in [
-        ("-600", "-601", ["s.csv: line 5", "only 600 Wh"]),
-        ("1000", "1001", ["s.csv: line 2", "power limit"]),
-        ("-400", "-0.4", ["s.csv: line 4", "whole watt-hours"]),
-        ("10:15Z", "10:15", ["s.csv: line 3", "offset"]),
-        ("10:15Z", "10:00Z", ["s.csv: line 3", "in line 2"]),
+        ("-600", "-601", [phrase!("s.csv: line 5"), phrase!("only 600 Wh")]),
+        ("1000", "1001", [phrase!("s.csv: line 2"), phrase!("power limit")]),
+        (
+            "-400",
+            "-0.4",
+            [phrase!("s.csv: line 4"), phrase!("whole watt-hours")],
+        ),
+        ("10:15Z", "10:15", [phrase!("s.csv: line 3"), "offset"]),
+        (
+            "10:15Z",
+            "10:00Z",
+            [phrase!("s.csv: line 3"), phrase!("in line 2")],
+        ),
         (
             "10:15Z",
             "09:15Z",
-            ["s.csv: line 4", "no row for 1 June 2026 10:15"],
+            [phrase!("s.csv: line 4"), phrase!("no row for 1 June 2026 10:15")],
         ),
-        ("a,0", "c,0", ["s.csv: line 3", "unknown member"]),
-        (",a,", ",b,", ["s.csv", "no rows for a"]),
-        ("energy_wh", "kwh", ["s.csv: line 1", "energy_wh"]),
+        (
+            "a,0",
+            "c,0",
+            [phrase!("s.csv: line 3"), phrase!("unknown member")],
+        ),
+        (",a,", ",b,", ["s.csv", phrase!("no rows for a")]),
+        ("energy_wh", "kwh", [phrase!("s.csv: line 1"), "energy_wh"]),
     ] {
         refused(
             &text,
@@ -293,13 +319,13 @@ fn a_schedule_is_read_from_parquet_with_nullable_columns() {
         [700.0, 700.0, 300.0, 300.0]
     );
     for (last, words) in [
-        (Some(-301), "s.parquet: row 4"),
-        (None, "row 4: an empty cell is invalid"),
+        (Some(-301), phrase!("s.parquet: row 4")),
+        (None, phrase!("row 4: an empty cell is invalid")),
     ] {
         let error = run([Some(700), Some(0), Some(-400), last])
             .err()
             .expect("refused");
-        assert!(error.contains(words), "{error}");
+        assert!(error.says(words), "{error}");
     }
 }
 

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use ledger::{Body, Event, Outcome};
 use loggen::Rng;
+use phrases::{Says as _, phrase};
 use serde_json::Value;
 use study::{Certification, MeterValues, Results, SealFigures, Seals, Study};
 use test_size::quick_or_full;
@@ -409,7 +410,7 @@ fn certify_random_terms(seeds: std::ops::Range<u64>, has_lines: bool) {
         }
         let (study, folder) = run(&text, &files);
         let out = folder.path().join("results");
-        let start = if text.contains("yesterday") {
+        let start = if text.says(phrase!("yesterday")) {
             FIRST + 94
         } else {
             MIDNIGHT - 3
@@ -453,17 +454,17 @@ fn changed_seals_and_files_are_noticed() {
             .clone()
     };
     let error = with_seals(&|seals| drop(seals.remove(&of(seals, "auction"))));
-    assert!(error.contains("seals are missing: 1 of"), "{error}");
+    assert!(error.says(phrase!("seals are missing: 1 of")), "{error}");
     let error = with_seals(&|seals| drop(seals.insert("stranger".to_owned(), SealFigures::default())));
-    assert!(error.contains("does not belong"), "{error}");
+    assert!(error.says(phrase!("does not belong")), "{error}");
     let error = with_seals(&|seals| seals.get_mut(&of(seals, "house")).expect("sealed").standing -= 1);
     assert!(
-        error.contains("quarters.csv: line 7") && error.contains("but the seals"),
+        error.says(phrase!("quarters.csv: line 7")) && error.says(phrase!("but the seals")),
         "{error}"
     );
     // It changes no bill.
     let error = with_seals(&|seals| seals.get_mut(&of(seals, "battery")).expect("sealed").net += 1);
-    assert!(error.contains("other quantities"), "{error}");
+    assert!(error.says(phrase!("other quantities")), "{error}");
 
     for name in [
         "members.parquet",
@@ -478,7 +479,7 @@ fn changed_seals_and_files_are_noticed() {
         let before = std::fs::read(&path).expect("it is there");
         std::fs::write(&path, [&before[..], b"\n"].concat()).expect("written");
         let error = verify(&out, &seals).expect_err("noticed");
-        assert!(error.contains(&format!("{plain} was changed")), "{error}");
+        assert!(error.says(phrase!("{plain} was changed", plain)), "{error}");
         std::fs::write(&path, before).expect("written");
     }
 }
@@ -490,7 +491,7 @@ fn a_wrong_bill_is_noticed_even_if_its_manifest_was_sealed() {
     study.variants[1].1.accounts[2].bill += 1;
     let seals = certify([3, 3], &study, study.values.epochs(), &out).expect("certified");
     let error = verify(&out, &seals).expect_err("noticed");
-    assert!(error.contains("members.csv: line 8: `bill` is"), "{error}");
+    assert!(error.says(phrase!("members.csv: line 8: `bill` is")), "{error}");
 }
 
 #[test]
@@ -594,12 +595,12 @@ fn trades_that_differ_from_the_seals_are_noticed() {
     assert!(
         verify(&out, &seals)
             .expect_err("noticed")
-            .contains("used_trades.parquet was changed")
+            .says(phrase!("used_trades.parquet was changed"))
     );
     let error = Results::open(&out)
         .and_then(|results| results.check_seals(&seals))
         .expect_err("noticed");
-    assert!(error.contains("the trades give"), "{error}");
+    assert!(error.says(phrase!("the trades give")), "{error}");
 }
 
 /// The folder has the manifest, the terms and the bills of a study that release 0.2.0 certified. Its terms

@@ -1,5 +1,6 @@
 //! Features in combination, on cases that can be computed by hand.
 
+use phrases::{Says as _, phrase};
 use study::Study;
 
 use crate::certified::{FIRST, certify};
@@ -48,7 +49,7 @@ fn a_car_saves_nothing_on_a_flat_tariff_and_another_final_charge_is_pointed_out(
         &[&[100; 180]],
         &(car + "[[variant]]\nname = 'small'\nbattery = [{ name = 'b', capacity = '20 kWh' }]"),
     );
-    assert!(warnings(&study).starts_with("small: cars end with another charge"));
+    assert!(warnings(&study).says_first(phrase!("small: cars end with another charge")));
 }
 
 #[test]
@@ -71,7 +72,7 @@ fn community_batteries_are_planned_for_each_coalition_or_the_figures_are_left_ou
         .notes()
         .concat();
     assert!(
-        notes.contains("figures are left out") && !notes.contains("better alone"),
+        notes.says(phrase!("figures are left out")) && notes.omits(phrase!("better alone")),
         "{notes}"
     );
 }
@@ -140,7 +141,7 @@ fn an_empty_battery_has_no_gap_and_prices_that_defeat_the_optimiser_are_pointed_
         &[&[0; 4]],
         &BATTERY.replace("community", "own-bill"),
     );
-    assert!(warnings(&study).contains("may not be optimal"));
+    assert!(warnings(&study).says(phrase!("may not be optimal")));
 }
 
 #[test]
@@ -170,17 +171,20 @@ fn misleading_terms_are_refused_with_what_to_write() {
     for (text, words) in [
         (
             community(&["A"], CHEAP_FIRST).replace("time_zone = 'UTC'", ""),
-            "no `time_zone`",
+            phrase!("no `time_zone`"),
         ),
         (
             flat.clone() + "[[variant]]\nname = 'v'\nsharing = {}",
-            "write sharing = false",
+            phrase!("write sharing = false"),
         ),
-        (flat.replace("'30 ct'", "0.3"), "write \"30 ct\""),
-        (flat.replace("'12 ct'", "['12 ct']"), "or \"30 %\" (in `price`)"),
+        (flat.replace("'30 ct'", "0.3"), phrase!("write \"30 ct\"")),
+        (
+            flat.replace("'12 ct'", "['12 ct']"),
+            phrase!("or \"30 %\" (in `price`)"),
+        ),
         (
             flat.replace("price = '12 ct'", "[sharing.price]\nseries = 's'"),
-            "unknown series \"s\"",
+            phrase!("unknown series \"s\""),
         ),
     ] {
         refused(&text, &[], &[words]);

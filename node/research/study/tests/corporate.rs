@@ -1,5 +1,6 @@
 //! Agreements for a share of production, contracts for difference, and the 24/7 score.
 
+use phrases::{Says as _, phrase};
 use study::{Certification, Replay, Study};
 
 use crate::folder::{self, column, community, meters};
@@ -80,16 +81,22 @@ fn the_ledger_sees_no_contract_for_difference() {
 fn impossible_agreements_are_refused() {
     let half = format!("{PPA}share = '60 %'\nvalid_until = '2026-05-31'\n{PPA}share = '60 %'\nvalid_from = ");
     for (rest, words) in [
-        (format!("{PPA}delivery = 'cfd'"), "needs `index`"),
-        (format!("{PPA}index = 'spot'"), "requires delivery = \"cfd\""),
-        (format!("{PPA}{CFD}grid_community = '1 ct'"), "delivers no energy"),
-        (format!("{half}'2026-05-31'"), "sell 120 % of its production"),
+        (format!("{PPA}delivery = 'cfd'"), phrase!("needs `index`")),
+        (
+            format!("{PPA}index = 'spot'"),
+            phrase!("requires delivery = \"cfd\""),
+        ),
+        (
+            format!("{PPA}{CFD}grid_community = '1 ct'"),
+            phrase!("delivers no energy"),
+        ),
+        (
+            format!("{half}'2026-05-31'"),
+            phrase!("sell 120 % of its production"),
+        ),
     ] {
         let error = run(&rest).err().expect("refused");
-        assert!(
-            error.contains(words) && error.contains("line"),
-            "{words}: {error}"
-        );
+        assert!(error.says(words) && error.contains("line"), "{words}: {error}");
     }
     assert_eq!(
         run(&format!("{half}'2026-06-01'")).expect("it runs").variants[1]

@@ -1,6 +1,7 @@
 //! Prices, sharing keys, fees and meters that change with time. Each day, Ann and Ben can each buy 4 kWh of
 //! the roof's 12.
 
+use phrases::{Only, Says as _, phrase};
 use study::{MeterTable, Source};
 
 use crate::folder::{self, column};
@@ -48,7 +49,10 @@ fn prices_follow_a_series_in_several_files_and_a_gap_is_an_error() {
     folder::refused(
         &text,
         &files,
-        &["6.csv: line 25", "no value from 7 June 2025 00:00"],
+        &[
+            phrase!("6.csv: line 25"),
+            phrase!("no value from 7 June 2025 00:00"),
+        ],
     );
 
     files.extend([("prices/7.csv", &*saturday), ("prices/copy.csv", &*saturday)]);
@@ -64,7 +68,11 @@ fn prices_follow_a_series_in_several_files_and_a_gap_is_an_error() {
 
     let changed = saturday.replace(",12\n", ",13\n");
     files[3].1 = &changed;
-    folder::refused(&text, &files, &["copy.csv: line 25", "differs", "7.csv"]);
+    folder::refused(
+        &text,
+        &files,
+        &[phrase!("copy.csv: line 25"), phrase!("differs"), "7.csv"],
+    );
 }
 
 #[test]
@@ -172,7 +180,9 @@ fn a_move_divides_a_meters_values_and_passes_on_its_share() {
     assert_eq!(kwh, [0, 48, 24, 0]);
     assert_eq!(
         warnings,
-        ["the meter Ben has values outside its dates, which count for no member"]
+        [Only(phrase!(
+            "the meter Ben has values outside its dates, which count for no member"
+        ))]
     );
 }
 
@@ -188,7 +198,7 @@ fn an_exchanged_meter_leaves_no_gap() {
     let (kwh, warnings) = used_in(&format!("accept = ['missing-values']\n{late}"), &values);
     assert_eq!(kwh, [0, 48, 46]);
     assert!(
-        warnings[0].starts_with("Ben (Ben): 8 quarter-hours missing, 7 June 10:00–12:00"),
+        warnings[0].says_first(phrase!("Ben (Ben): 8 quarter-hours missing, 7 June 10:00–12:00")),
         "{warnings:?}"
     );
 }
@@ -214,77 +224,77 @@ fn mistakes_are_refused_with_their_line() {
         (
             &*early,
             "",
-            "line 20: the meter Ben belongs to two members on 2025-06-06, Ben and Cleo. For a move",
+            phrase!("line 20: the meter Ben belongs to two members on 2025-06-06, Ben and Cleo. For a move"),
         ),
         (
             "meters = ['Ann']",
             "",
-            "line 17: the meter Ann belongs to two members, Ann and Ben",
+            phrase!("line 17: the meter Ann belongs to two members, Ann and Ben"),
         ),
         (
             "meters = ['Ben', 'Ben']",
             "",
-            "line 17: Ben has the meter Ben twice",
+            phrase!("line 17: Ben has the meter Ben twice"),
         ),
         (
             "meters = [{ id = 'Ben', from = '2025-06-07', until = '2025-06-06' }]",
             "",
-            "line 17: the meter Ben ends before",
+            phrase!("line 17: the meter Ben ends before"),
         ),
         (
             "meters = [{ id = 'Ben', from = '2025-06-07 10:07' }]",
             "",
-            "line 17: \"2025-06-07 10:07\" is invalid",
+            phrase!("line 17: \"2025-06-07 10:07\" is invalid"),
         ),
         (
             "meters = [{ id = 'Bem', from = '2025-06-07' }]",
             "",
-            "line 17: no file has values for Ben's meter Bem",
+            phrase!("line 17: no file has values for Ben's meter Bem"),
         ),
         (
             MOVE,
             "[[variant]]\nname = 'v'\nmember = [{ name = 'Cleo', from = '2025-06-08' }]",
-            "line 27: v: the dates of meters",
+            phrase!("line 27: v: the dates of meters"),
         ),
         (
             "",
             "[[sharing.at]]\nfrom = '2025-07-01'\nkey = 'fixed'\nshares = { Ann = '50 %', Ben = '50.5 %' }",
-            "line 24: the shares add up to 100.5 % on 2025-07-01",
+            phrase!("line 24: the shares add up to 100.5 % on 2025-07-01"),
         ),
         (
             "",
             "at = [{ from = '2025-07-01', shares = { Ann = '5 %' } }]",
-            "line 21: `shares` requires key",
+            phrase!("line 21: `shares` requires key"),
         ),
         (
             "",
             "at = [{ from = '2025-07-01', first = [['Anne']] }]",
-            "line 21: unknown member",
+            phrase!("line 21: unknown member"),
         ),
         (
             "",
             "at = [{ days = 'sat', key = 'dynamic' }]",
-            "line 21: `key`, `shares` and `first` can change only by date",
+            phrase!("line 21: `key`, `shares` and `first` can change only by date"),
         ),
         (
             "",
             "at = [{ days = 'sat' }]",
-            "line 21: this entry of `at` changes nothing",
+            phrase!("line 21: this entry of `at` changes nothing"),
         ),
         (
             "",
             "at = [{ days = 'sat', price = '3 p' }]",
-            "line 21: \"3 p\" is in GBP",
+            phrase!("line 21: \"3 p\" is in GBP"),
         ),
         (
             "",
             "at = [{ days = 'sat', price = { series = 'spot' } }]",
-            "line 21: unknown series",
+            phrase!("line 21: unknown series"),
         ),
         (
             "",
             "at = [{ days = 'sat', price = 'bill-sharing-period' }]",
-            "line 21: bill-sharing-period has one price",
+            phrase!("line 21: bill-sharing-period has one price"),
         ),
     ] {
         folder::refused(

@@ -1,5 +1,6 @@
 //! Shapley values and coalitions in a study.
 
+use phrases::{Says as _, phrase};
 use study::Study;
 
 use crate::folder::{self, column, community, meters, refused};
@@ -52,10 +53,12 @@ fn bills_are_compared_with_shapley_values_and_coalitions() {
     assert_eq!(column(&study, "variants", "worst_coalition"), ["", "roof, a", ""]);
     let notes = notes(&study);
     assert!(
-        notes.contains("2 of 7 coalitions would do better alone; roof, a would gain most, 0.06 EUR"),
+        notes.says(phrase!(
+            "2 of 7 coalitions would do better alone; roof, a would gain most, 0.06 EUR"
+        )),
         "{notes}"
     );
-    assert!(!notes.contains("add up to"), "{notes}");
+    assert!(notes.omits(phrase!("add up to")), "{notes}");
 }
 
 #[test]
@@ -70,14 +73,14 @@ fn each_variant_has_the_game_of_its_own_terms() {
         ["-0.170000", "0.280000", "0.280000"],
     ];
     assert_eq!(column(&study, "members", "shapley")[6..], fair.concat());
-    assert!(!notes(&study).contains("add up to"));
+    assert!(notes(&study).omits(phrase!("add up to")));
 }
 
 #[test]
 fn a_key_that_leaves_energy_unshared_is_pointed_out() {
     let sharing = "[sharing]\nkey = 'fixed'\nprice = '18 ct'\nshares = { a = '50 %' }\n";
     let notes = notes(&run(TARIFF, &format!("{sharing}{EXACT}")));
-    assert!(notes.contains("add up to 0.12 EUR more"), "{notes}");
+    assert!(notes.says(phrase!("add up to 0.12 EUR more")), "{notes}");
 }
 
 #[test]
@@ -101,22 +104,33 @@ fn sampled_values_are_within_their_error() {
 fn what_the_game_cannot_represent_is_refused() {
     let ppa = "[[ppa]]\nseller = 'roof'\nbuyer = 'a'\nprice = '1 ct'\ngrid_community = '1 ct'\n";
     for (rest, words) in [
-        (format!("{SHARING}vat = true\n{EXACT}"), ["line 19", "VAT"]),
-        (format!("{ppa}{EXACT}"), ["line 20", "`grid_community`"]),
+        (
+            format!("{SHARING}vat = true\n{EXACT}"),
+            [phrase!("line 19"), "VAT"],
+        ),
+        (format!("{ppa}{EXACT}"), [phrase!("line 20"), "`grid_community`"]),
         (
             format!("{SHARING}[fairness]\nshapley = 'all'"),
-            ["line 18", "expected \"exact\""],
+            [phrase!("line 18"), phrase!("expected \"exact\"")],
         ),
         (
             format!("{SHARING}[fairness]\nshapley = {{ samples = 1 }}"),
-            ["line 18", "expected 2 to"],
+            [phrase!("line 18"), phrase!("expected 2 to")],
         ),
     ] {
         refused(&text(TARIFF, &rest), &[("m.csv", &values())], &words);
     }
     let names: Vec<String> = (0..21).map(|number| format!("m{number}")).collect();
     let many = community(&names.iter().map(String::as_str).collect::<Vec<_>>(), TARIFF) + SHARING + EXACT;
-    refused(&many, &[], &["community.toml: line 54", "20 members", "samples"]);
+    refused(
+        &many,
+        &[],
+        &[
+            phrase!("community.toml: line 54"),
+            phrase!("20 members"),
+            "samples",
+        ],
+    );
 }
 
 #[test]
@@ -130,7 +144,7 @@ fn members_may_have_different_tariffs() {
         column(&study, "members", "shapley")[3..],
         ["-0.260000", "0.280000", "0.340000"]
     );
-    assert!(!notes(&study).contains("add up to"));
+    assert!(notes(&study).omits(phrase!("add up to")));
 }
 
 #[test]

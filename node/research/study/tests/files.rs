@@ -1,5 +1,6 @@
 //! Realistic meter files: duplicate downloads, gaps, and ids that differ from those in the community file.
 
+use phrases::{Only, Says as _, phrase};
 use study::Study;
 
 use crate::folder::{column, community, refused, study};
@@ -72,11 +73,11 @@ fn the_same_download_counts_once_and_a_conflicting_one_is_refused() {
         &[
             "anna.csv",
             "anna (1).csv",
-            "differ",
+            phrase!("differ"),
             "571313174000000001",
-            "11 June 2026 10:00",
+            phrase!("11 June 2026 10:00"),
             "310 Wh",
-            "the other 285",
+            phrase!("the other 285"),
         ],
     );
 }
@@ -92,7 +93,9 @@ fn hours_without_values_are_named() {
     let (study, folder) = study(&accepting, &[("anna.csv", &anna), ("ben.csv", &ben)]).expect("it runs");
     assert_eq!(
         study.values.missing,
-        ["Anna: 12 quarter-hours missing, 11 June 10:00–13:00, counted as 0"]
+        [Only(phrase!(
+            "Anna: 12 quarter-hours missing, 11 June 10:00–13:00, counted as 0"
+        ))]
     );
     study.write(folder.path()).expect("written");
     let report = std::fs::read_to_string(folder.path().join("report.html")).expect("the report");
@@ -119,7 +122,9 @@ fn a_month_without_sun_is_no_gap() {
     let (study, _) = study(&community, &[("12.csv", &winter), ("1.csv", &spring)]).expect("it runs");
     assert_eq!(
         study.values.missing,
-        ["Anna: 94 quarter-hours missing, 31 December 2026 12:30 – 1 January 2027 12:00, counted as 0"]
+        [Only(phrase!(
+            "Anna: 94 quarter-hours missing, 31 December 2026 12:30 – 1 January 2027 12:00, counted as 0"
+        ))]
     );
 }
 
@@ -132,9 +137,9 @@ fn members_without_values_stop_the_study() {
         &with_layout(),
         &[("anna.csv", &anna), ("ben.csv", &excel)],
         &[
-            "community.toml: line 19: ",
-            "Ben's meter 571313174000000002",
-            "ids from the files: 5,71313E+17",
+            phrase!("community.toml: line 19: "),
+            phrase!("Ben's meter 571313174000000002"),
+            phrase!("ids from the files: 5,71313E+17"),
         ],
     );
     let ben = ben.replace("-2026 ", "-2025 ");
@@ -142,9 +147,9 @@ fn members_without_values_stop_the_study() {
         &with_layout(),
         &[("anna.csv", &anna), ("ben.csv", &ben)],
         &[
-            "overlap with no other",
-            "11 June 2025 09:00",
-            "11 June 2026 09:00",
+            phrase!("overlap with no other"),
+            phrase!("11 June 2025 09:00"),
+            phrase!("11 June 2026 09:00"),
         ],
     );
 }
@@ -155,10 +160,14 @@ fn errors_suggest_valid_toml() {
     refused(
         &price("price = 12"),
         &[],
-        &["line 23: 12 has no unit: write \"12 ct\""],
+        &[phrase!("line 23: 12 has no unit: write \"12 ct\"")],
     );
     let buy = COMMUNITY.replace("\"20 ct\"", "20.5");
-    refused(&buy, &[], &["line 8: 20.5 has no unit: write \"20.5 ct\""]);
+    refused(
+        &buy,
+        &[],
+        &[phrase!("line 8: 20.5 has no unit: write \"20.5 ct\"")],
+    );
     refused(
         COMMUNITY,
         &[(
@@ -166,7 +175,7 @@ fn errors_suggest_valid_toml() {
             "Datum;Zeit;Abc (kWh);Xyz (kWh)\n01.06.2026;00:00;0,1;0\n01.06.2026;00:15;0,2;0\n",
         )],
         &[
-            "Abc (kWh) could be drawn or fed in: set in the file's `layout` these lines:\n",
+            phrase!("Abc (kWh) could be drawn or fed in: set in the file's `layout` these lines:\n"),
             "flow = \"?\"",
             "# 0.300 kWh\n",
             "\nstamp = \"?\"",
@@ -197,7 +206,7 @@ fn a_study_needs_a_layout_that_settles_every_point() {
     refused(
         &terms("hold = false"),
         &file,
-        &["it would be a guess", "stamp = \"?\""],
+        &[phrase!("it would be a guess"), "stamp = \"?\""],
     );
     assert_eq!(
         used(&study(&terms("hold = true"), &file).expect("it runs").0),
@@ -230,11 +239,11 @@ fn a_study_that_allows_guesses_records_each_in_its_report_and_manifest() {
     for name in ["report.html", "manifest.json"] {
         let text = std::fs::read_to_string(out.join(name)).expect(name);
         assert!(
-            text.contains("m.csv: assumed that Delivered (Wh) is drawn"),
+            text.says(phrase!("m.csv: assumed that Delivered (Wh) is drawn")),
             "{name}"
         );
         assert!(
-            text.contains("p.csv: assumed that times are those of UTC"),
+            text.says(phrase!("p.csv: assumed that times are those of UTC")),
             "{name}"
         );
     }
@@ -250,8 +259,8 @@ fn values_that_were_spread_over_days_are_warned_of_by_member() {
     let roof = "Date,Yield (kWh)\n2025-06-01,21.6\n2025-06-02,0\n2025-06-03,9.5\n";
     let (study, folder) = study(terms, &[("home.csv", &home), ("roof.csv", roof)]).expect("it runs");
 
-    let words = "values of Ben (2 days) were spread evenly";
-    assert!(study.values.warnings().concat().contains(words));
+    let words = phrase!("values of Ben (2 days) were spread evenly");
+    assert!(study.values.warnings().concat().says(words));
     assert!(study.values.notes.concat().contains(&format!("warning: {words}")));
     study.write(&folder.path().join("out")).expect("written");
     let report = std::fs::read_to_string(folder.path().join("out/report.html")).expect("the report");

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use phrases::{Says as _, phrase};
 use study::{MeterTable, Source, Study};
 use test_size::quick_or_full;
 
@@ -103,8 +104,8 @@ fn behind_a_line_a_load_is_postponed_unless_it_runs_as_metered() {
     assert!(unserved[1] < unserved[0], "{unserved:?}");
 
     let warnings = study.assess().expect("assessed").warnings().join("\n");
-    let expected = "as agreed: `saving_by_shifting` compares bills with different unserved energy";
-    assert!(warnings.contains(expected), "{warnings}");
+    let expected = phrase!("as agreed: `saving_by_shifting` compares bills with different unserved energy");
+    assert!(warnings.says(expected), "{warnings}");
 }
 
 #[test]
@@ -285,26 +286,32 @@ fn a_load_that_the_baseline_could_not_draw_as_metered_is_refused() {
     for (text, words) in [
         (
             good.clone() + "efficiency = '90 %'",
-            &["`efficiency` can't be combined with `serves`"][..],
+            &[phrase!("`efficiency` can't be combined with `serves`")][..],
         ),
-        (good.clone() + "initial = '0 Wh'", &["`initial` can't"]),
-        (good.replace("serves = 'pump'", ""), &["`efficiency` is missing"]),
+        (good.clone() + "initial = '0 Wh'", &[phrase!("`initial` can't")]),
+        (
+            good.replace("serves = 'pump'", ""),
+            &[phrase!("`efficiency` is missing")],
+        ),
         (
             good.replace("'pump'", "'pmup'"),
-            &["no values for the meter pmup", "pump"],
+            &[phrase!("no values for the meter pmup"), "pump"],
         ),
-        (good.replace("'pump'", "'roof'"), &["also belongs to a member"]),
+        (
+            good.replace("'pump'", "'roof'"),
+            &[phrase!("also belongs to a member")],
+        ),
         (
             good.replace("['house']", "['*']"),
-            &["served twice", "{member} pump"],
+            &[phrase!("served twice"), phrase!("{member} pump")],
         ),
         (
             good.replace("4 kW'", "1 kW'"),
-            &["400 Wh", "1 June 2026 10:00", "at least 1600 W"],
+            &["400 Wh", phrase!("1 June 2026 10:00"), phrase!("at least 1600 W")],
         ),
         (
             good.clone() + "[[variant]]\nname = 'v'\nbattery = false",
-            &["the same in every variant", "on-arrival"],
+            &[phrase!("the same in every variant"), "on-arrival"],
         ),
     ] {
         refused(&text, &[("m.csv", &values(&PUMP))], words);
@@ -315,7 +322,7 @@ fn a_load_that_the_baseline_could_not_draw_as_metered_is_refused() {
     refused(
         &good,
         &[("m.csv", &values(&feeding))],
-        &["pump feeds in at 1 June 2026 10:30"],
+        &[phrase!("pump feeds in at 1 June 2026 10:30")],
     );
 
     let idle = String::from_iter((0..8).map(|step| format!("{},house,0\n", 1_780_308_000 / 900 + step)));
@@ -325,6 +332,10 @@ fn a_load_that_the_baseline_could_not_draw_as_metered_is_refused() {
             ("m.csv", &values(&PUMP)),
             ("s.csv", &format!("epoch,member,energy_wh\n{idle}")),
         ],
-        &["s.csv: line 4", "needs 400 Wh", "only 200 Wh"],
+        &[
+            phrase!("s.csv: line 4"),
+            phrase!("needs 400 Wh"),
+            phrase!("only 200 Wh"),
+        ],
     );
 }

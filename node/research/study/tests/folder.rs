@@ -1,5 +1,6 @@
 //! Helpers that run a study in a temporary folder with a community file and meter files.
 
+use phrases::Says as _;
 use study::Study;
 use tempfile::TempDir;
 
@@ -72,6 +73,6 @@ pub fn meters(members: &[(&str, &[(i64, i64)])]) -> String {
 pub fn refused(community: &str, files: &[(&str, &str)], words: &[&str]) {
     let error = study(community, files).err().expect("it is refused");
     for word in words {
-        assert!(error.contains(word), "{word}: {error}");
+        assert!(error.says(word), "{word}: {error}");
     }
 }

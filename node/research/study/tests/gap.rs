@@ -5,6 +5,7 @@
 use std::fmt::Write as _;
 
 use loggen::Rng;
+use phrases::{Says as _, phrase};
 use study::Study;
 
 use crate::folder::{self, column, meters};
@@ -214,7 +215,7 @@ fn check_towns(seeds: u64) {
             let warnings = study.assess().expect("assessed").warnings_of(1..2);
             let doubt = warnings
                 .iter()
-                .find(|warning| warning.contains("may not be optimal"));
+                .find(|warning| warning.says(phrase!("may not be optimal")));
             let context = format!("{terms:?}, seed {seed}: gap {gap:?}, {warnings:?}");
 
             if let Some(reason) = terms.reason {

@@ -1,5 +1,6 @@
 //! Studies beyond the stated limits are refused before they take memory.
 
+use phrases::{Says as _, phrase};
 use study::{MeterValues, Study};
 
 use crate::folder::{community, meters, refused};
@@ -12,11 +13,15 @@ fn two(rest: &str) -> String {
 fn a_sweep_has_at_most_a_thousand_variants() {
     let million = "[random_ppa]\ncount = 1\nprice = '10 ct'\n[sweep]\n\
                    'sharing.price' = { from = 1, to = 1000, unit = 'ct' }\n'random_ppa.seed' = { from = 1, to = 1000 }";
-    refused(&two(million), &[], &["1000000 variants; the limit is 1000"]);
+    refused(
+        &two(million),
+        &[],
+        &[phrase!("1000000 variants; the limit is 1000")],
+    );
     refused(
         &two("[sweep]\n'sharing.price' = { from = 0, to = 1e300, unit = 'ct' }"),
         &[],
-        &["more than 1000 values"],
+        &[phrase!("more than 1000 values")],
     );
 }
 
@@ -37,7 +42,10 @@ fn a_stray_date_is_refused_with_the_span() {
     refused(
         &text,
         &[("m.csv", &now), ("n.csv", &far)],
-        &["1 June 2026 10:00 to 1 June 2199 10:30", "at most 30 years"],
+        &[
+            phrase!("1 June 2026 10:00 to 1 June 2199 10:30"),
+            phrase!("at most 30 years"),
+        ],
     );
     let one_file = now + far.split_once('\n').expect("rows").1;
     refused(&text, &[("m.csv", &one_file)], &["years"]);
@@ -57,14 +65,16 @@ fn members_and_variants_are_limited_together_with_the_span() {
     refused(
         &text,
         &[("m.csv", &now), ("n.csv", &now.replace("2026-", "2052-"))],
-        &["600 members", "500 million"],
+        &[phrase!("600 members"), phrase!("500 million")],
     );
 
     let text = two("[sweep]\n'sharing.price' = { from = 1, to = 1000, unit = 'ct' }");
     let two_years = MeterValues::new(1_900_000, vec![vec![(1, 0); 2 * 365 * 96]; 2]);
     let error = Study::compare(&text, two_years).err().expect("it is refused");
     assert!(
-        error.to_string().contains("1001 variants × 70080 quarter-hours"),
+        error
+            .to_string()
+            .says(phrase!("1001 variants × 70080 quarter-hours")),
         "{error}"
     );
 }
@@ -72,5 +82,9 @@ fn members_and_variants_are_limited_together_with_the_span() {
 #[test]
 fn a_value_that_does_not_fit_is_refused() {
     let values = meters(&[("A", &[(3_000_000_000, 0), (5, 0)]), ("B", &[(250, 0); 2])]);
-    refused(&two(""), &[("m.csv", &values)], &["line 2", "at most 2 GWh"]);
+    refused(
+        &two(""),
+        &[("m.csv", &values)],
+        &[phrase!("line 2"), phrase!("at most 2 GWh")],
+    );
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use loggen::Rng;
+use phrases::{Says as _, phrase};
 use study::{Certification, Operation, Replay, Source, Study};
 use test_size::quick_or_full;
 
@@ -169,9 +170,9 @@ fn the_ledger_computes_ranked_sellers_with_any_dates() {
 fn agreements_that_the_ledger_does_not_compute_are_announced_with_the_reason() {
     for (rest, rules, reason) in [
         ("share = '50 %'", 3, "`share`"),
-        ("valid_until = '2026-06-01'", 3, "has dates"),
-        ("priority = 2", 2, "rules 2"),
-        (OPERATION, 2, "rules 2"),
+        ("valid_until = '2026-06-01'", 3, phrase!("has dates")),
+        ("priority = 2", 2, phrase!("rules 2")),
+        (OPERATION, 2, phrase!("rules 2")),
     ] {
         let study = try_run(&(ppa("AC", "") + &ppa("BC", rest))).expect("it runs");
         let plan = Certification::new(&study, study.values.epochs(), rules).expect("planned");
@@ -180,7 +181,7 @@ fn agreements_that_the_ledger_does_not_compute_are_announced_with_the_reason() {
         let notes = plan.firm_agreement_notes();
         assert_eq!(notes.len(), 1, "{notes:?}");
         assert!(
-            notes[0].starts_with("as agreed: ") && notes[0].contains(reason),
+            notes[0].says_first(phrase!("as agreed: ")) && notes[0].says(reason),
             "{notes:?}"
         );
     }
@@ -194,7 +195,7 @@ fn agreements_that_the_ledger_does_not_compute_are_announced_with_the_reason() {
         replay
             .firm_agreements_reason()
             .expect("a reason")
-            .contains("both buys and sells")
+            .says(phrase!("both buys and sells"))
     );
 }
 
@@ -215,7 +216,7 @@ fn a_seller_without_a_surplus_is_warned_of_once() {
         assert!(
             warnings
                 .iter()
-                .all(|warning| warning.contains("deliver nothing from C to D, because")),
+                .all(|warning| warning.says(phrase!("deliver nothing from C to D, because"))),
             "{warnings:?}"
         );
     }
@@ -256,7 +257,7 @@ fn a_priority_is_a_whole_number() {
             .err()
             .expect("refused");
         assert!(
-            error.contains("line 20") && error.contains("expected a whole number"),
+            error.says(phrase!("line 20")) && error.says(phrase!("expected a whole number")),
             "{error}"
         );
     }

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use loggen::Rng;
+use phrases::{Says as _, phrase};
 use study::{Operation, Source};
 use test_size::quick_or_full;
 
@@ -65,7 +66,7 @@ fn the_examples_layout_is_named_if_it_does_not_fit_other_files() {
     folder::refused(
         study::EXAMPLE[0].1,
         &[("street.csv", &meters())],
-        &["correct the layout, or remove it"],
+        &[phrase!("correct the layout, or remove it")],
     );
 }
 
@@ -77,7 +78,7 @@ fn dates_become_epochs_and_names_stay_out_of_the_terms() {
         &format!("{MOVE}\naddress = 'Flat 2'"),
         &format!("{ppa}{ppa}{OPERATION}"),
     );
-    assert!(read(&text, None).expect("read").warnings[0].ends_with("can't erase: Cleo"));
+    assert!(read(&text, None).expect("read").warnings[0].says_last(phrase!("can't erase: Cleo")));
     let operation = read(
         &text.replace(
             "address",
@@ -103,7 +104,9 @@ fn dates_become_epochs_and_names_stay_out_of_the_terms() {
     assert!(operation.warnings.is_empty(), "{:?}", operation.warnings);
 
     let unmetered = community("", "meters = [{ id = 'Ben', until = '2025-06-30' }]", OPERATION);
-    assert!(read(&unmetered, None).expect("read").warnings[0].ends_with("no meter: Ben on 2025-07-01"));
+    assert!(
+        read(&unmetered, None).expect("read").warnings[0].says_last(phrase!("no meter: Ben on 2025-07-01"))
+    );
 }
 
 #[test]
@@ -172,64 +175,86 @@ fn what_a_cluster_cannot_operate_is_refused_with_its_line() {
     let with = |ben: &str, rest: &str| community("", ben, rest) + OPERATION;
     let plain = with("", "");
     for (text, words) in [
-        (with("", battery), "line 21: only a study can have `battery`"),
+        (
+            with("", battery),
+            phrase!("line 21: only a study can have `battery`"),
+        ),
         (
             with("", "[market]\nkind = 'uniform'"),
-            "line 21: only a study can have `market`: a community's invoices can't include a market's trades",
+            phrase!(
+                "line 21: only a study can have `market`: a community's invoices can't include a market's trades"
+            ),
         ),
         (
             with("", "[trades]\nfile = 't.csv'"),
-            "line 21: only a study can have `trades`",
+            phrase!("line 21: only a study can have `trades`"),
         ),
         (
             with("", "[random_ppa]\ncount = 1\nprice = '1 ct'"),
-            "line 21: only a study can have `random_ppa`",
+            phrase!("line 21: only a study can have `random_ppa`"),
         ),
         (
             with("", "[sweep]\n'sharing.price' = ['1 ct']"),
-            "line 21: only a study can have `sweep`",
+            phrase!("line 21: only a study can have `sweep`"),
         ),
         (
             with("", &format!("{PPA}share = '1/2'")),
-            "line 25: only a study can have `share`",
+            phrase!("line 25: only a study can have `share`"),
         ),
         (
             with("participation = '50 %'", ""),
-            "line 17: only a study can have `participation`",
+            phrase!("line 17: only a study can have `participation`"),
         ),
         (
             with("scale_production = 2", ""),
-            "line 17: only a study can have `scale_production`",
+            phrase!("line 17: only a study can have `scale_production`"),
         ),
         (
             plain.replace("15 ct", "bill-sharing-period"),
-            "line 20: only a study can have `bill-sharing-period`",
+            phrase!("line 20: only a study can have `bill-sharing-period`"),
         ),
-        (with("id = ' Ann'", ""), "line 17: the id \"Ann\" is used twice"),
+        (
+            with("id = ' Ann'", ""),
+            phrase!("line 17: the id \"Ann\" is used twice"),
+        ),
         (
             plain.replace("Ben", "Flat 2/3"),
-            "line 15: \"Flat 2/3\" can't be an id",
+            phrase!("line 15: \"Flat 2/3\" can't be an id"),
         ),
         (
             with("iban = 'GB82 WEST 1234 5698 7654 23'", ""),
-            "line 17: \"GB82 WEST 1234 5698 7654 23\" is not a valid IBAN",
+            phrase!("line 17: \"GB82 WEST 1234 5698 7654 23\" is not a valid IBAN"),
         ),
         (
             with("iban = 'DE5137040044053201300'", ""),
-            "line 17: \"DE5137040044053201300\" is not a valid IBAN: it has 21 characters",
+            phrase!("line 17: \"DE5137040044053201300\" is not a valid IBAN: it has 21 characters"),
         ),
         (
             plain.replace("time_zone", "# time_zone"),
-            "line 1: months are billed in local time",
+            phrase!("line 1: months are billed in local time"),
         ),
-        (plain.replace("Berlin", "Bonn"), "line 2: unknown time zone"),
-        (plain.replace("2025", "1025"), "line 23: `from` must be"),
-        (plain.clone() + "until = '2025-01-01'", "line 24: the last day"),
-        (plain.clone() + "variant = 'v'", "line 24: unknown variant \"v\""),
-        (community("", "", ""), "the first day to bill is missing"),
+        (
+            plain.replace("Berlin", "Bonn"),
+            phrase!("line 2: unknown time zone"),
+        ),
+        (plain.replace("2025", "1025"), phrase!("line 23: `from` must be")),
+        (
+            plain.clone() + "until = '2025-01-01'",
+            phrase!("line 24: the last day"),
+        ),
+        (
+            plain.clone() + "variant = 'v'",
+            phrase!("line 24: unknown variant \"v\""),
+        ),
+        (community("", "", ""), phrase!("the first day to bill is missing")),
     ] {
         let error = read(&text, None).expect_err(words);
-        assert!(error.starts_with(&format!("c.toml: {words}")), "{words}: {error}");
+        assert!(
+            error
+                .strip_prefix("c.toml: ")
+                .is_some_and(|error| error.says_first(words)),
+            "{words}: {error}"
+        );
     }
 }
 
@@ -246,7 +271,7 @@ fn only_the_chosen_variant_must_be_operable() {
     );
     let error = price(Some("auction")).expect_err("refused");
     assert!(
-        error.starts_with("c.toml: line 23: auction: only a study"),
+        error.says_first(phrase!("c.toml: line 23: auction: only a study")),
         "{error}"
     );
 }
@@ -296,7 +321,7 @@ fn a_price_far_above_the_suppliers_gets_a_warning() {
         );
         let warnings = read(&text, None).expect("read").warnings.concat();
         assert_eq!(
-            warnings.contains("supplier's: a to b, [sharing]"),
+            warnings.says(phrase!("supplier's: a to b, [sharing]")),
             warns,
             "{warnings}"
         );

@@ -1,5 +1,7 @@
 //! Files that describe the same energy under different headings, or have the same name.
 
+use phrases::{Says as _, phrase};
+
 use crate::folder::{community, refused, study};
 
 /// Two quarter-hours, with these headings and cells.
@@ -48,7 +50,10 @@ fn the_same_energy_counts_once_under_any_heading() {
     refused(
         &one(ALL),
         &[("1.csv", &total), ("2.csv", &other)],
-        &["1.csv and 2.csv differ", "300 Wh, the other 200"],
+        &[
+            phrase!("1.csv and 2.csv differ"),
+            phrase!("300 Wh, the other 200"),
+        ],
     );
 }
 
@@ -82,7 +87,7 @@ fn files_of_the_same_name_are_told_apart_by_their_folders() {
     refused(
         &one("{ path = '*/A.csv' }"),
         &files,
-        &["anna/A.csv and ben/A.csv differ", "layout = { meter ="],
+        &[phrase!("anna/A.csv and ben/A.csv differ"), "layout = { meter ="],
     );
     let entries = "{ path = 'anna/A.csv' }, { path = 'ben/A.csv', layout = { meter = 'B' } }";
     let (study, _) = study(&(one(entries) + "[[member]]\nname = 'B'"), &files).expect("it runs");
@@ -123,5 +128,11 @@ fn a_later_entry_corrects_an_earlier_one_unless_it_is_only_estimated() {
     }
     let files = [("1.csv", &*month), ("3.csv", &*rival)];
     let (study, _) = study(&one(&entries), &files).expect("it runs");
-    assert!(study.values.warnings().concat().contains("those of 3.csv count"));
+    assert!(
+        study
+            .values
+            .warnings()
+            .concat()
+            .says(phrase!("those of 3.csv count"))
+    );
 }

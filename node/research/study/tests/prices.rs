@@ -1,5 +1,6 @@
 //! Price rules and currencies.
 
+use phrases::{Says as _, phrase};
 use study::Study;
 
 use crate::folder::{self, column, community, meters, refused};
@@ -32,7 +33,7 @@ fn supply_demand_is_the_feed_in_price_where_that_is_negative() {
         );
         assert_eq!(bills(&study)[1], offered * 20, "{offered}");
         let notes = study.assess().expect("figures").notes();
-        assert!(notes[0].contains("each buyer's own tariff"), "{notes:?}");
+        assert!(notes[0].says(phrase!("each buyer's own tariff")), "{notes:?}");
     }
 }
 
@@ -113,12 +114,31 @@ fn a_price_in_another_currency_is_an_error() {
     refused(
         &text(francs, "300 EUR/MWh", ""),
         &[],
-        &["line 7: \"300 EUR/MWh\" is in EUR", "currency is CHF"],
+        &[
+            phrase!("line 7: \"300 EUR/MWh\" is in EUR"),
+            phrase!("currency is CHF"),
+        ],
     );
-    refused(&text("", "24 p", ""), &[], &["is in GBP", "currency = \"GBP\""]);
-    refused(&text("currency = 'AUD'", "0.3 USD", ""), &[], &["is in USD"]);
-    refused(&text("currency = 'SEK'", "0.3 NOK", ""), &[], &["is in NOK"]);
-    refused(&text("", "30 ct'\nmonthly = '500 JPY", ""), &[], &["is in JPY"]);
+    refused(
+        &text("", "24 p", ""),
+        &[],
+        &[phrase!("is in GBP"), "currency = \"GBP\""],
+    );
+    refused(
+        &text("currency = 'AUD'", "0.3 USD", ""),
+        &[],
+        &[phrase!("is in USD")],
+    );
+    refused(
+        &text("currency = 'SEK'", "0.3 NOK", ""),
+        &[],
+        &[phrase!("is in NOK")],
+    );
+    refused(
+        &text("", "30 ct'\nmonthly = '500 JPY", ""),
+        &[],
+        &[phrase!("is in JPY")],
+    );
     for rest in [
         "[sharing]\nkey = 'dynamic'\nprice = '0.1 €'",
         "[[ppa]]\nseller = 'A'\nbuyer = 'B'\nprice = '0.1 €'",
@@ -126,7 +146,11 @@ fn a_price_in_another_currency_is_an_error() {
         "[[variant]]\nname = 'v'\ntariff = [{ name = 'standard', at = [{ from = '01:00', until = '02:00', grid = '0.1 €' }] }]",
         "[sweep]\n'tariff.sell' = ['5 rp', '0.1 €']",
     ] {
-        refused(&text(francs, "30 rp", rest), &[], &["\"0.1 €\" is in EUR"]);
+        refused(
+            &text(francs, "30 rp", rest),
+            &[],
+            &[phrase!("\"0.1 €\" is in EUR")],
+        );
     }
     let values = meters(&[("A", &[(1, 0); 2]), ("B", &[(1, 0); 2])]);
     for (currency, buy) in [

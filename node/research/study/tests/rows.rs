@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use gridseal_table::Writer;
+use phrases::{Says as _, phrase};
 use study::Study;
 use test_size::quick_or_full;
 
@@ -59,13 +60,13 @@ fn timestamps_with_a_zone_and_whole_floats_are_read() {
         ",time,member,energy_wh\n0,2026-06-01 12:00:00+02:00,a,5e2\n1,2026-06-01 12:15:00+02:00,a,-200.00\n";
     assert_eq!(read("s.csv", csv.as_bytes()), expected);
     for (kind, energy, words) in [
-        ("TIMESTAMP(MILLIS,false)", 500.0, "no time zone"),
-        ("INT_64", 500.0, "row 1: 1780308000000 is invalid"),
-        ("TIMESTAMP_MILLIS", 0.5, "row 1: 0.5 is invalid"),
-        ("TIMESTAMP_MILLIS", f64::NAN, "row 1: NaN is invalid"),
+        ("TIMESTAMP(MILLIS,false)", 500.0, phrase!("no time zone")),
+        ("INT_64", 500.0, phrase!("row 1: 1780308000000 is invalid")),
+        ("TIMESTAMP_MILLIS", 0.5, phrase!("row 1: 0.5 is invalid")),
+        ("TIMESTAMP_MILLIS", f64::NAN, phrase!("row 1: NaN is invalid")),
     ] {
         let error = read("s.parquet", &parquet(kind, 1_000, energy)).expect_err("refused");
-        assert!(error.contains(words), "{error}");
+        assert!(error.says(words), "{error}");
     }
 }
 
@@ -114,17 +115,17 @@ fn files_from_spreadsheets_are_read() {
     for (changed, words) in [
         (
             file.replace(",0", ""),
-            "line 3: \"1.000\" could be a fraction or thousands",
+            phrase!("line 3: \"1.000\" could be a fraction or thousands"),
         ),
-        (file.replace(';', ","), "line 5: 4 cells"),
+        (file.replace(';', ","), phrase!("line 5: 4 cells")),
         (
             file.replace("01.06.", "01/06/"),
-            "line 3: \"01/06/2026 10:00\" is invalid",
+            phrase!("line 3: \"01/06/2026 10:00\" is invalid"),
         ),
-        (file.replace("1.000", "\"1"), "closing quote"),
+        (file.replace("1.000", "\"1"), phrase!("closing quote")),
     ] {
         let error = read(changed.as_bytes()).expect_err(words);
-        assert!(error.contains(words), "{error}");
+        assert!(error.says(words), "{error}");
     }
 }
 

@@ -1,5 +1,6 @@
 //! Prices and CO2 intensities from files.
 
+use phrases::{Says as _, phrase};
 use study::Study;
 
 use crate::folder::{self, column, community, meters};
@@ -168,24 +169,27 @@ fn a_gap_or_a_bad_row_is_an_error_with_file_and_line() {
     for (rows, words) in [
         (
             "08:00Z,1 09:00Z,1 11:00Z,1 12:00Z,1",
-            "p.csv: line 4: \"price\" has no value from 1 June 2026 10:00 to 1 June 2026 11:00",
+            phrase!("p.csv: line 4: \"price\" has no value from 1 June 2026 10:00 to 1 June 2026 11:00"),
         ),
         (
             "08:00Z,1 09:00Z,1 10:00Z,1",
-            "p.csv: line 4: \"price\" has no value from 1 June 2026 11:00",
+            phrase!("p.csv: line 4: \"price\" has no value from 1 June 2026 11:00"),
         ),
         (
             "09:00Z,1 10:00Z,1 11:00Z, 12:00Z,1",
-            "p.csv: line 5: \"price\" has no value from 1 June 2026 11:00",
+            phrase!("p.csv: line 5: \"price\" has no value from 1 June 2026 11:00"),
         ),
-        ("09:00Z,1 10:00Z,1 11:00Z,1 11:00Z,2 12:00Z,1", "p.csv: line 5"),
-        ("08:00Z,1 09:00Z,1 10:00Z,1x2 11:00Z,1", "p.csv: line 4"),
+        (
+            "09:00Z,1 10:00Z,1 11:00Z,1 11:00Z,2 12:00Z,1",
+            phrase!("p.csv: line 5"),
+        ),
+        ("08:00Z,1 09:00Z,1 10:00Z,1x2 11:00Z,1", phrase!("p.csv: line 4")),
     ] {
         let rows: Vec<String> = rows.split(' ').map(|row| format!("2026-06-01T{row}\n")).collect();
         let error = run(SPOT, "ct/kWh", "", &format!("start,price\n{}", rows.concat()))
             .err()
             .expect("refused");
-        assert!(error.contains(words), "{words}: {error}");
+        assert!(error.says(words), "{words}: {error}");
     }
 }
 
@@ -196,26 +200,26 @@ fn names_units_and_currencies_are_checked() {
             "buy = { series = 'spit' }",
             "EUR/MWh",
             "",
-            "line 6: unknown series \"spit\"; expected one of spot",
+            phrase!("line 6: unknown series \"spit\"; expected one of spot"),
         ),
-        (SPOT, "USD/MWh", "", "line 13: \"USD/MWh\" is in USD"),
-        (SPOT, "SEK/MWh", "", "line 13: \"SEK/MWh\" is invalid"),
-        (SPOT, "g/kWh", "", "is used as a price"),
+        (SPOT, "USD/MWh", "", phrase!("line 13: \"USD/MWh\" is in USD")),
+        (SPOT, "SEK/MWh", "", phrase!("line 13: \"SEK/MWh\" is invalid")),
+        (SPOT, "g/kWh", "", phrase!("is used as a price")),
         (
             "buy = { series = 'spot', plus = '1 p' }",
             "EUR/MWh",
             "",
-            "is in GBP",
+            phrase!("is in GBP"),
         ),
         (
             SPOT,
             "EUR/MWh",
             "[[variant]]\nname = 'v'\nseries = []",
-            "the same in every variant",
+            phrase!("the same in every variant"),
         ),
     ] {
         let error = run(tariff, unit, rest, HOURLY).err().expect("refused");
-        assert!(error.contains(words), "{words}: {error}");
+        assert!(error.says(words), "{words}: {error}");
     }
     let error = run(SPOT, "EUR/MWh", "", &HOURLY.replace("price", "cost"))
         .err()
@@ -285,7 +289,7 @@ fn the_interval_of_a_series_may_change_but_a_gap_stays_an_error() {
     assert!(
         cents("", &file)
             .expect_err("a gap")
-            .contains("no value from 1 June 2026 10:15")
+            .says(phrase!("no value from 1 June 2026 10:15"))
     );
 }
 
@@ -306,7 +310,7 @@ fn a_unit_that_contradicts_the_heading_is_refused() {
         folder::refused(
             &(community(&["Ann"], SPOT) + &series),
             &files,
-            &["contradicts", "/mwh"],
+            &[phrase!("contradicts"), "/mwh"],
         );
     }
 }
@@ -424,7 +428,7 @@ fn exports_of_prices_are_read_in_their_own_zone() {
             assert!(
                 billed(currency, (column, unit), &file)
                     .expect_err(heading)
-                    .contains("contradicts")
+                    .says(phrase!("contradicts"))
             );
         }
     }
@@ -444,7 +448,7 @@ fn only_invalid_rows_within_the_study_stop_it() {
     assert!(
         cents("", &(outside + "2026-06-01T11:00:00Z,99\n"))
             .expect_err("two prices")
-            .contains("line 56")
+            .says(phrase!("line 56"))
     );
 }
 
@@ -453,7 +457,7 @@ fn a_currency_at_the_end_of_a_word_counts() {
     let file = export("start,SpotPriceDKK", "2026-06-01T<:00Z,#");
     assert_eq!(billed("DKK", ("SpotPriceDKK", "DKK/MWh"), &file), Ok(84));
     let error = billed("EUR", ("SpotPriceDKK", "EUR/MWh"), &file).expect_err("crowns");
-    assert!(error.contains("from DKK to EUR"), "{error}");
+    assert!(error.says(phrase!("from DKK to EUR")), "{error}");
 }
 
 #[test]
@@ -472,11 +476,11 @@ fn local_signs_and_any_code_name_a_currency() {
         let file = export(&format!("start,{column}"), "2026-06-01T<:00Z,#");
         assert_eq!(billed(code, (&column, &format!("{code}/MWh")), &file), Ok(84));
         let error = billed("EUR", (&column, "EUR/MWh"), &file).expect_err(sign);
-        assert!(error.contains(code) && error.contains("convert"), "{error}");
+        assert!(error.contains(code) && error.says(phrase!("convert")), "{error}");
         assert!(
             billed(code, (&column, "ct/MWh"), &file)
                 .expect_err(sign)
-                .contains("contradicts")
+                .says(phrase!("contradicts"))
         );
     }
     for column in ["FR", "Price (LV)", "all hours"] {
@@ -500,7 +504,7 @@ fn one_of_several_areas_must_be_chosen() {
     for layout in ["", "layout.registers = { A1 = 'ignore' }"] {
         let error = cents(layout, &file).expect_err("a question");
         assert!(
-            error.contains("Area") && error.contains("\"C3\" = \"ignore\""),
+            error.contains("Area") && error.says(phrase!("\"C3\" = \"ignore\"")),
             "{error}"
         );
     }
@@ -514,27 +518,33 @@ fn one_of_several_areas_must_be_chosen() {
 fn a_column_that_is_not_found_is_explained() {
     for (file, cause) in [
         (&*HOURLY.replace("price", "Price"), "column = \"Price\""),
-        (&HOURLY.replace("price", "spot"), "\"spot\", \"co2\""),
+        (&HOURLY.replace("price", "spot"), phrase!("\"spot\", \"co2\"")),
         (&HOURLY.replace("Z,", "Z,$"), "\"$100.01\""),
-        (";1;2;3\nprice;7,5;8,5;9,5\n", "across a row"),
-        ("start,price\n", "no values"),
-        ("", "is empty"),
+        (";1;2;3\nprice;7,5;8,5;9,5\n", phrase!("across a row")),
+        ("start,price\n", phrase!("no values")),
+        ("", phrase!("is empty")),
     ] {
         let error = cents("", file).expect_err(cause);
-        assert!(error.contains(cause), "{error}");
+        assert!(error.says(cause), "{error}");
     }
 }
 
 #[test]
 fn a_mark_that_may_separate_thousands_is_refused_in_terms() {
     for (rest, remedy) in [
-        ("[[ppa]]\nat_most = '1,500 Wh'", "\"1500 Wh\" or \"1.50 Wh\""),
-        ("[[ppa]]\nat_most = '1.234 Wh'", "\"1234 Wh\" or \"1.2340 Wh\""),
+        (
+            "[[ppa]]\nat_most = '1,500 Wh'",
+            phrase!("\"1500 Wh\" or \"1.50 Wh\""),
+        ),
+        (
+            "[[ppa]]\nat_most = '1.234 Wh'",
+            phrase!("\"1234 Wh\" or \"1.2340 Wh\""),
+        ),
         ("[sweep]\n'ppa.at_most' = ['2,500 kWh']", "\"2500 kWh\""),
         ("[sharing]\nprice = '1,200 EUR/MWh'", "\"1200 EUR/MWh\""),
     ] {
         let error = cents(rest, HOURLY).expect_err(rest);
-        assert!(error.contains(remedy) && error.contains("line 15"), "{error}");
+        assert!(error.says(remedy) && error.says(phrase!("line 15")), "{error}");
     }
     for price in ["24,125 ct", "241.25 EUR/MWh", "0,24125 EUR"] {
         let study = run(&format!("buy = '{price}'"), "ct/kWh", "", HOURLY).expect(price);
@@ -547,5 +557,5 @@ fn a_point_before_three_decimals_is_a_fraction_with_a_warning() {
     let study = run("buy = '241.250 EUR/MWh'", "ct/kWh", "", HOURLY).expect("it runs");
     assert_eq!(study.variants[0].1.accounts[0].bill, 8 * 241_250);
     let warnings = study.assess().expect("assessed").warnings().concat();
-    assert!(warnings.contains("write \"241250 EUR/MWh\""), "{warnings}");
+    assert!(warnings.says(phrase!("write \"241250 EUR/MWh\"")), "{warnings}");
 }

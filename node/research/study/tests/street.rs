@@ -1,5 +1,6 @@
 //! A three-member community whose results can be checked by hand.
 
+use phrases::{Only, Says as _, phrase};
 use study::BASELINE;
 
 use crate::folder;
@@ -94,7 +95,7 @@ fn each_way_of_trading_gives_its_own_bills() {
         variants
             .lines()
             .nth(2)
-            .is_some_and(|line| line.starts_with("as agreed,3400,1500,0,1500,1500,1900,0,760,")),
+            .is_some_and(|line| line.says_first(phrase!("as agreed,3400,1500,0,1500,1500,1900,0,760,"))),
         "{variants}"
     );
     for table in ["variants", "members", "quarters", "flows"] {
@@ -112,22 +113,22 @@ fn errors_name_the_line_and_the_remedy() {
             "\"6 ct\"",
             "\"6 apples\"",
             &[
-                "community.toml: line 10: \"6 apples\"",
-                "is invalid; expected a value such as \"24.5 ct\"",
+                phrase!("community.toml: line 10: \"6 apples\""),
+                phrase!("is invalid; expected a value such as \"24.5 ct\""),
             ][..],
         ),
         (
             "buyer = \"Anna\"",
             "buyer = \"anna\"",
             &[
-                "line 36: Anna's agreement",
-                "unknown member \"anna\"; did you mean \"Anna\"?",
+                phrase!("line 36: Anna's agreement"),
+                phrase!("unknown member \"anna\"; did you mean \"Anna\"?"),
             ],
         ),
         (
             "Ben = \"50 %\"",
             "Ben = \"60 %\"",
-            &["line 32: half each", "110 %"],
+            &[phrase!("line 32: half each"), "110 %"],
         ),
         (
             "name = \"half each\"\n",
@@ -137,26 +138,26 @@ fn errors_name_the_line_and_the_remedy() {
         (
             "key = \"dynamic\"",
             "kee = \"dynamic\"",
-            &["line 27: unknown field `kee`", "`key`"],
+            &[phrase!("line 27: unknown field `kee`"), "`key`"],
         ),
         (
             "price = \"12 ct\"",
             "price = \"fair\"",
-            &["line 28: ", "mid-market, supply-demand, bill-sharing"],
+            &[phrase!("line 28: "), "mid-market, supply-demand, bill-sharing"],
         ),
         (
             ", stamp = \"start\"",
             "",
             &[
-                "meters.csv: line 1: Datum could be",
-                "set in the file's `layout` stamp = ",
+                phrase!("meters.csv: line 1: Datum could be"),
+                phrase!("set in the file's `layout` stamp = "),
                 "stamp = \"?\"  # \"start\" or \"end\"",
             ],
         ),
         (
             "meters.csv",
             "meter.csv",
-            &["line 5: no file matches", "meter.csv"],
+            &[phrase!("line 5: no file matches"), "meter.csv"],
         ),
     ] {
         folder::refused(
@@ -180,10 +181,10 @@ fn a_sweep_runs_through_prices_and_keys() {
     assert_eq!(
         names,
         [
-            BASELINE,
-            "as agreed, price 8 ct",
-            "as agreed, price 10 ct",
-            "as agreed, price 12 ct"
+            Only(BASELINE),
+            Only(phrase!("as agreed, price 8 ct")),
+            Only(phrase!("as agreed, price 10 ct")),
+            Only(phrase!("as agreed, price 12 ct"))
         ]
     );
     let roof: Vec<i64> = study
@@ -222,5 +223,5 @@ fn random_agreements_depend_only_on_their_seed() {
     assert!(of("Anna") > 0 && of("Ben") > 0, "{drawn:?}");
     let error = folder::study(&text.replace("count = 1", "count = 3"), &[("meters.csv", METERS)]);
     let error = error.err().expect("there are two pairs").to_string();
-    assert!(error.contains("there are 2 pairs"), "{error}");
+    assert!(error.says(phrase!("there are 2 pairs")), "{error}");
 }

@@ -1,6 +1,7 @@
 //! Sweeps and variants change what they name, or are refused.
 
 use loggen::Rng;
+use phrases::phrase;
 use study::{MeterValues, Study};
 use test_size::quick_or_full;
 
@@ -91,7 +92,7 @@ fn a_path_reaches_into_agreements_by_name_or_all_at_once() {
     assert_eq!(paid("ppa.*.price"), [200_000, 200_000]);
     refused(
         &format!("{PPAS}[sweep]\n'ppa.price' = ['20 ct']"),
-        &["there are 2 `ppa` blocks", "`ppa.*.`", "roof.east"],
+        &[phrase!("there are 2 `ppa` blocks"), "`ppa.*.`", "roof.east"],
     );
 }
 
@@ -126,26 +127,41 @@ fn a_path_that_changes_nothing_is_an_error() {
     for (line, words) in [
         (
             "'tariff.night.buy' = ['1 ct']",
-            "line 18: sweep tariff.night.buy: the path matches nothing: no `tariff` has that name",
+            phrase!("line 18: sweep tariff.night.buy: the path matches nothing: no `tariff` has that name"),
         ),
-        ("'tariff.standard.bye' = ['1 ct']", "unknown field `bye`"),
-        ("'tariff.standard.at.buy' = ['1 ct']", "matches nothing"),
-        ("'tariff.sell' = ['1 ct']\ntariff.sell = ['2 ct']", "swept twice"),
-        ("'ppa.wind.price' = ['1 ct']", "matches nothing"),
-        ("'random_ppa.seed' = [1]", "matches nothing"),
-        ("'sharing.price.x' = ['1 ct']", "`price` is a single value"),
-        ("'sharing.shares.D' = ['1 %']", "unknown member \"D\""),
-        ("'time_zone' = ['UTC']", "a path must start with one of"),
-        ("'files.path' = ['n.csv']", "a path must start with one of"),
-        ("'member.A.meters' = [['B']]", "the same in every variant"),
-        ("'member' = [[{ name = 'A' }]]", "the same in every variant"),
+        ("'tariff.standard.bye' = ['1 ct']", phrase!("unknown field `bye`")),
+        ("'tariff.standard.at.buy' = ['1 ct']", phrase!("matches nothing")),
+        (
+            "'tariff.sell' = ['1 ct']\ntariff.sell = ['2 ct']",
+            phrase!("swept twice"),
+        ),
+        ("'ppa.wind.price' = ['1 ct']", phrase!("matches nothing")),
+        ("'random_ppa.seed' = [1]", phrase!("matches nothing")),
+        (
+            "'sharing.price.x' = ['1 ct']",
+            phrase!("`price` is a single value"),
+        ),
+        ("'sharing.shares.D' = ['1 %']", phrase!("unknown member \"D\"")),
+        ("'time_zone' = ['UTC']", phrase!("a path must start with one of")),
+        (
+            "'files.path' = ['n.csv']",
+            phrase!("a path must start with one of"),
+        ),
+        (
+            "'member.A.meters' = [['B']]",
+            phrase!("the same in every variant"),
+        ),
+        (
+            "'member' = [[{ name = 'A' }]]",
+            phrase!("the same in every variant"),
+        ),
         (
             "'sharing.price' = { from = 1, to = 5, stepp = 2, unit = 'ct' }",
-            "no `stepp`",
+            phrase!("no `stepp`"),
         ),
         (
             "'sharing.price' = { from = 1, to = nan, unit = 'ct' }",
-            "a list, or",
+            phrase!("a list, or"),
         ),
     ] {
         refused(&format!("{SHARING}[sweep]\n{line}"), &[words]);

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use phrases::{Says as _, phrase};
 use study::{Certification, Study};
 
 use crate::folder::{self, column};
@@ -227,34 +228,50 @@ fn invalid_terms_are_refused_with_their_line() {
         (
             "at = [{ days = 'mo-fr', buy = '1 ct' }]",
             "",
-            ["line 10", "mon-fri"],
+            [phrase!("line 10"), "mon-fri"],
         ),
-        ("at = [{ months = '0-13', buy = '1 ct' }]", "", ["line 10", "6-9"]),
+        (
+            "at = [{ months = '0-13', buy = '1 ct' }]",
+            "",
+            [phrase!("line 10"), "6-9"],
+        ),
         (
             "at = [{ from = '06:00', until = '2025-06-07' }]",
             "",
-            ["line 10", "valid_until"],
+            [phrase!("line 10"), "valid_until"],
         ),
-        ("at = [{ buy = '1 ct' }]", "", ["line 10", "needs `from`"]),
+        (
+            "at = [{ buy = '1 ct' }]",
+            "",
+            [phrase!("line 10"), phrase!("needs `from`")],
+        ),
         (
             "at = [{ days = 'sun', buy = 'prices.csv' }]",
             "",
-            ["line 10", "[[series]]"],
+            [phrase!("line 10"), "[[series]]"],
         ),
-        ("monthly = '3 CHF'", "", ["line 10", "is in CHF"]),
-        ("monthly = '3 ct/kWh'", "", ["line 10", "3 EUR"]),
-        ("vat = 20", "", ["line 10", "20 %"]),
-        ("", "until = '2025-06-31'", ["line 17", "expected a date"]),
+        (
+            "monthly = '3 CHF'",
+            "",
+            [phrase!("line 10"), phrase!("is in CHF")],
+        ),
+        ("monthly = '3 ct/kWh'", "", [phrase!("line 10"), "3 EUR"]),
+        ("vat = 20", "", [phrase!("line 10"), "20 %"]),
+        (
+            "",
+            "until = '2025-06-31'",
+            [phrase!("line 17"), phrase!("expected a date")],
+        ),
         (
             "",
             "from = '2025-06-07'\nuntil = '2025-06-06'",
-            ["line 18", "before the first"],
+            [phrase!("line 18"), phrase!("before the first")],
         ),
-        ("", "scale_production = 150", ["line 17", "150 %"]),
+        ("", "scale_production = 150", [phrase!("line 17"), "150 %"]),
         (
             "at = [{ days = 'fri', buy = '900000000 EUR' }]",
             "scale_production = '100000 %'",
-            ["too large", "units"],
+            [phrase!("too large"), "units"],
         ),
     ] {
         folder::refused(&community(tariff, ben, ""), &[("m.csv", &meters())], &words);
@@ -282,5 +299,5 @@ fn the_table_by_member_and_quarter_hour_is_written_on_request() {
     );
     let values = study::MeterValues::new(0, vec![vec![(0, 0); 900_000], Vec::new(), Vec::new()]);
     let error = Study::compare(&text, values).err().expect("refused").to_string();
-    assert!(error.contains("100 million rows"), "{error}");
+    assert!(error.says(phrase!("100 million rows")), "{error}");
 }

@@ -1,6 +1,7 @@
 //! A table of trades as a way of trading.
 
 use loggen::Rng;
+use phrases::{Says as _, phrase};
 use study::Study;
 use test_size::quick_or_full;
 
@@ -64,30 +65,38 @@ fn a_row_may_belong_to_one_variant() {
 #[test]
 fn bad_tables_are_refused_with_the_line() {
     for (rest, rows, words) in [
-        ("", "\n@,roof,c,1,0.1", "line 2: unknown member \"c\""),
-        ("", "\n@,a,a,1,0.1", "line 2: \"a\" is both"),
-        ("", "\n@,roof,a,-1,0.1", "whole watt-hours from 0"),
-        ("", "\n@,roof,a,1,NaN", "expected a price"),
+        ("", "\n@,roof,c,1,0.1", phrase!("line 2: unknown member \"c\"")),
+        ("", "\n@,a,a,1,0.1", phrase!("line 2: \"a\" is both")),
+        ("", "\n@,roof,a,-1,0.1", phrase!("whole watt-hours from 0")),
+        ("", "\n@,roof,a,1,NaN", phrase!("expected a price")),
         ("", ",fee\n@,roof,a,1,0.1,x", "`fee`"),
-        ("", ",rounding_wh\n@,roof,a,1,0.1,2", "expected -1 to 1"),
-        ("", ",Fee (EUR/kWh)\n@,roof,a,1,0.1,0", "the column `fee`?"),
-        ("", ",variant\n@,roof,a,1,0.1,x", "unknown variant"),
+        ("", ",rounding_wh\n@,roof,a,1,0.1,2", phrase!("expected -1 to 1")),
+        (
+            "",
+            ",Fee (EUR/kWh)\n@,roof,a,1,0.1,0",
+            phrase!("the column `fee`?"),
+        ),
+        ("", ",variant\n@,roof,a,1,0.1,x", phrase!("unknown variant")),
         (
             "[[variant]]\nname = 'w'",
             ",variant\n@,roof,a,1,0.1,v",
-            "save it again",
+            phrase!("save it again"),
         ),
-        ("", "\n2025-06-01T10:00Z,roof,a,1,0.1", "no trade falls within"),
-        ("", "\n@,roof,a,1e10,1e6", "too large to add up"),
+        (
+            "",
+            "\n2025-06-01T10:00Z,roof,a,1,0.1",
+            phrase!("no trade falls within"),
+        ),
+        ("", "\n@,roof,a,1e10,1e6", phrase!("too large to add up")),
         (
             "from = '2026-07-01'",
             "\n@,roof,b,1,0.1",
-            "line 2: b is no member",
+            phrase!("line 2: b is no member"),
         ),
         ("[market]\nkind = 'uniform'", "", "market = false"),
     ] {
         let error = run(rest, &format!("{HEAD}{rows}")).err().expect(words);
-        assert!(error.contains(words), "{words}: {error}");
+        assert!(error.says(words), "{words}: {error}");
     }
 }
 
@@ -120,7 +129,7 @@ fn a_zone_in_the_title_wins() {
     let study = run("", &table("Europe/Helsinki")).expect("it runs");
     assert_eq!(column(&study, "variants", "trades_wh"), ["", "600"]);
     let error = run("", &table("CET")).err().expect("summer time is unclear");
-    assert!(error.contains("line 3"), "{error}");
+    assert!(error.says(phrase!("line 3")), "{error}");
 }
 
 #[test]
@@ -133,7 +142,7 @@ fn hourly_rows_get_a_warning() {
     for (table, warns) in [(hourly.replace("11:00", "11:15"), false), (hourly, true)] {
         let (study, _) = folder::study(&text, &[("m.csv", &values), ("t.csv", &table)]).expect("it runs");
         let warnings = study.assess().expect("assessed").warnings().concat();
-        assert_eq!(warnings.contains("whole hours"), warns, "{warnings}");
+        assert_eq!(warnings.says(phrase!("whole hours")), warns, "{warnings}");
     }
 }
 
@@ -157,7 +166,7 @@ fn cents_written_as_the_currency_get_a_warning() {
             let (study, _) = folder::study(&text, &[("m.csv", &values), ("t.csv", &table)]).expect("it runs");
             let warnings = study.assess().expect("assessed").warnings().concat();
             assert_eq!(
-                warnings.contains(&format!("reaches {price} ")),
+                warnings.says(phrase!("reaches {price} ", price)),
                 warns,
                 "{terms}: {warnings}"
             );

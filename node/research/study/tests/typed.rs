@@ -1,5 +1,7 @@
 //! Names, quantities and zones as people type and paste them.
 
+use phrases::phrase;
+
 use crate::folder::{self, community, meters, refused};
 
 #[test]
@@ -24,7 +26,7 @@ fn a_small_m_is_not_mega() {
     refused(
         &community(&["a"], "buy = '300 EUR/mWh'"),
         &files,
-        &["line 6", "thousandth"],
+        &[phrase!("line 6"), phrase!("thousandth")],
     );
     let (study, _) = folder::study(&community(&["a"], "buy = '300 eur/mwh'"), &files).expect("it runs");
     assert_eq!(study.variants[0].1.accounts[0].bill, 60_000);

@@ -14,6 +14,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use phrases::{Says as _, phrase};
 use tokio::time::timeout;
 
 use super::{Failure, Keep, MemoryDisk, MemoryNetwork};
@@ -387,7 +388,7 @@ async fn a_corrupt_or_missing_attachment_is_neither_read_nor_sent_and_the_replic
     lost.delete(&path);
     for (disk, what) in [
         (corrupt, "corrupt"),
-        (bad, "the disk can't read it"),
+        (bad, phrase!("the disk can't read it")),
         (lost, "missing"),
         (disk, "missing"),
     ] {
@@ -405,7 +406,7 @@ async fn a_corrupt_or_missing_attachment_is_neither_read_nor_sent_and_the_replic
         // The damage was detected at the start or during the transfer, before any read by the state machine.
         assert_eq!(machine.attachments.health(), (1, 0));
         let refused = machine.payloads().await.expect_err(what).to_string();
-        assert!(refused.contains(&path) && refused.contains(what), "{refused}");
+        assert!(refused.contains(&path) && refused.says(what), "{refused}");
         write(&replica, 20..30).await;
         replica.shutdown().await.expect("no fault");
         joined.shutdown().await.expect("no fault");
@@ -478,7 +479,7 @@ async fn a_received_snapshot_that_fails_to_restore_does_not_replace_the_previous
     picky.refuses.store(true, Ordering::Relaxed);
     let FatalError { kind, message } = fault(&joined).await;
     assert_eq!(kind, FatalErrorKind::Machine, "{message}");
-    assert!(message.contains("on purpose"), "{message}");
+    assert!(message.says(phrase!("on purpose")), "{message}");
     assert!(joined.shutdown().await.is_err());
     // Even after a power cut, the node has its previous snapshot and catches up from it.
     let own_disk = own_disk.after_crash(Keep::Nothing);

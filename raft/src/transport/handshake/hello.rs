@@ -373,6 +373,9 @@ fn refuse_other_cluster(us: &Identity, secret: &Secret, claims: &Claims) -> Refu
 
 #[cfg(test)]
 mod tests {
+
+    use phrases::{Only, Says as _, phrase};
+
     use super::*;
 
     fn of_node_1(lane: Lane, disk: u128) -> ValidHello {
@@ -399,22 +402,28 @@ mod tests {
             check(&us, &secret, hello(&node(1, 7), 2, Lane::Snapshot)),
             Ok(of_node_1(Lane::Snapshot, 1 << 100))
         );
-        assert!(refused(hello(&node(1, 8), 2, Lane::Call)).contains("is not 0707"));
+        assert!(refused(hello(&node(1, 8), 2, Lane::Call)).says(phrase!("is not 0707")));
         assert_eq!(
             refused(hello(&node(1, 7), 3, Lane::Call)),
-            "this is node 2, not 3"
+            Only(phrase!("this is node 2, not 3"))
         );
-        assert_eq!(refused(hello(&us, 2, Lane::Call)), "this is node 2 itself");
+        assert_eq!(
+            refused(hello(&us, 2, Lane::Call)),
+            Only(phrase!("this is node 2 itself"))
+        );
         let good = hello(&node(1, 7), 2, Lane::Control);
         let with = |at: usize, byte| {
             let mut hello = good.to_vec();
             hello[at] = byte;
             Bytes::from(hello)
         };
-        assert_eq!(refused(with(0, b'g')), "not a peer");
+        assert_eq!(refused(with(0, b'g')), Only(phrase!("not a peer")));
         let mut older = good.to_vec();
         older[6..10].copy_from_slice(&[0, 2, 0, 3]);
-        assert_eq!(refused(older.into()), "peer protocol 2 to 3; this node speaks 4");
+        assert_eq!(
+            refused(older.into()),
+            Only(phrase!("peer protocol 2 to 3; this node speaks 4"))
+        );
         assert_eq!(refused(with(10, 9)), "unknown lane 9");
         // Changing the lane, the sender, the disk id or the MAC itself invalidates the MAC.
         for at in [10, 50, 74, good.len() - 1] {

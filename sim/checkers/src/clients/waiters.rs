@@ -78,6 +78,8 @@ impl Waiters {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -89,7 +91,9 @@ mod tests {
         assert_eq!(look(10, 1, 1, true), None);
         assert_eq!(look(1_000, 2, 1, false), None, "another node");
         assert_eq!(look(1_010, 1, 1, true), None);
-        assert!(look(1_011, 1, 1, true).is_some_and(|message| message.contains("request 7 since 10 ms")));
+        assert!(
+            look(1_011, 1, 1, true).is_some_and(|message| message.says(phrase!("request 7 since 10 ms")))
+        );
         assert_eq!(look(1_012, 1, 1, true), None, "reported only once");
         assert_eq!(look(2_000, 1, 2, true), None, "a retry at a restarted process");
         assert_eq!(look(9_000, 1, 2, true), None);

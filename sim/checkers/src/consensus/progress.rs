@@ -427,6 +427,8 @@ fn waited(waits: &[&Wait], nodes: &[u64], within: Range<u64>) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -533,7 +535,9 @@ mod tests {
         assert_eq!(run(|at| at, |_| 10_000, false), None, "nothing is written");
         let message = run(|at| at, |_| 10_000, true).expect("a stalled ledger time is a violation");
         assert!(
-            message.contains("n2 has led since 10000 ms and a majority's clocks read 13000 ms 5000 ms ago"),
+            message.says(phrase!(
+                "n2 has led since 10000 ms and a majority's clocks read 13000 ms 5000 ms ago"
+            )),
             "{message}"
         );
         assert_eq!(run(|_| 9_000, |_| 10_000, true), None, "the clock is stalled too");

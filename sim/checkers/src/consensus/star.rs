@@ -144,6 +144,8 @@ impl Stars {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     fn star(voters: u64) -> Option<Star> {
@@ -181,7 +183,7 @@ mod tests {
         assert_eq!(stars.look(sample(2, false, 5, &[2]), 1_000), None);
 
         let violation = stars.look(sample(3, false, 5, &[2, 3]), 1_000);
-        assert!(violation.is_some_and(|what| what.contains("their server n1")));
+        assert!(violation.is_some_and(|what| what.says(phrase!("their server n1"))));
         assert_eq!(stars.look(sample(4, false, 5, &[2, 3]), 1_000), None);
     }
 

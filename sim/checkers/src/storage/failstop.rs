@@ -100,6 +100,8 @@ impl Damaged {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -120,7 +122,7 @@ mod tests {
     fn a_process_may_stop_only_after_a_disk_error() {
         assert_eq!(stopped(3, true, "a sync failed"), None);
         let message = stopped(3, false, "its log is undecodable").expect("a violation");
-        assert!(message.contains("n3") && message.contains("its log is undecodable"));
+        assert!(message.contains("n3") && message.says(phrase!("its log is undecodable")));
     }
 
     #[test]

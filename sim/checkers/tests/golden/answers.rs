@@ -14,6 +14,7 @@ use ed25519_dalek::Signer as _;
 use futures::future::{BoxFuture, ready};
 use ledger::{Action, Envelope, Epoch, Ledger, Nonce, PublicKey, Signature};
 use parking_lot::RwLock;
+use phrases::{Says as _, phrase};
 use serde_json::{Map, Value, json};
 use server::archive::ArchiveStatus;
 use server::backend::{Backend, NodeStatus, Receipt, RequestError};
@@ -443,7 +444,7 @@ fn without_a_version_the_newest_is_proved() {
 fn an_unsupported_query_is_reported() {
     let messages = Node::new().violations("weather.forecast", &of("seller1"), json!("sunny"));
     assert!(
-        messages[0].contains("the checker has no expectation for weather.forecast"),
+        messages[0].says(phrase!("the checker has no expectation for weather.forecast")),
         "{messages:?}"
     );
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use checkers::storage::archive;
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
@@ -37,7 +38,7 @@ fn referenced_files_must_match_their_names_and_recorded_digests() {
     for wrong in [&b"owm"[..], b"ow", b"own ", b""] {
         let messages = violations(wrong);
         assert!(
-            messages.len() == 1 && messages[0].contains("of n7 is corrupt"),
+            messages.len() == 1 && messages[0].says(phrase!("of n7 is corrupt")),
             "{messages:?}"
         );
     }
@@ -47,7 +48,7 @@ fn referenced_files_must_match_their_names_and_recorded_digests() {
     let needed = BTreeMap::from([(own.clone(), digest(b"other"))]);
     let messages = archive::at_rest(7, &disk(&[(&own, b"own")]), &needed);
     assert!(
-        messages.len() == 1 && messages[0].contains("ledger of n7 records digest"),
+        messages.len() == 1 && messages[0].says(phrase!("ledger of n7 records digest")),
         "{messages:?}"
     );
 }

@@ -2,6 +2,7 @@
 
 use checkers::history::History;
 use checkers::signatures::certificates::check;
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::log::{Compared, Fixture};
@@ -10,7 +11,7 @@ use super::product::Product;
 /// Returns the number of invalid proofs, and whether every acknowledged seal has a valid one.
 fn check_proofs(fixture: &Fixture, history: &History) -> (usize, bool) {
     let found = check::<Product>(history, &Compared::of(&fixture.log).book);
-    let is_unproven = |message: &&String| message.contains("acknowledged seals have no proof");
+    let is_unproven = |message: &&String| message.says(phrase!("acknowledged seals have no proof"));
     let unproven = found.iter().filter(is_unproven).count();
     (found.len() - unproven, unproven == 0)
 }

@@ -1,6 +1,7 @@
 //! A valid client history that all checkers accept, and variants with one defect that a specific checker must
 //! detect.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use checkers::check;
@@ -160,7 +161,7 @@ fn durability_detects_lost_duplicated_and_invented_settlements() {
         .for_each(twice);
     let message = &check(&doubled)[0].what;
     assert!(
-        message.contains("the value c1-1-0 of ") && message.ends_with(" is booked 2 times"),
+        message.says(phrase!("the value c1-1-0 of ")) && message.says_last(phrase!(" is booked 2 times")),
         "{message}"
     );
     // A settlement that is sent again without a key must be booked again.

@@ -9,6 +9,7 @@ use ledger::base::units::{Epoch, GramsCo2, Timestamp, Wh};
 use ledger::log::block::Attestation;
 use ledger::log::envelope::signing_bytes;
 use ledger::{Action, AssetId, Body, Entry, Envelope, Genesis, Ledger, PublicKey, Settlement, Signature};
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use checkers::clients::exactly_once;
@@ -383,21 +384,24 @@ fn a_snapshot_must_match_the_replay() {
     // A restored ledger that has the same state, but writes a different snapshot.
     let (_, found) = replay::check::<PadsSnapshots>(&fixture.log, &snapshots(4, at(4)), &Files::new());
     assert!(
-        found.iter().all(|what| what.contains("its snapshot of")),
+        found.iter().all(|what| what.says(phrase!("its snapshot of"))),
         "{found:?}"
     );
     assert_eq!(found.len(), 2, "after the restore, and after the rest of the log");
     // A restored ledger that has the same state, but applies later entries differently.
     let (_, found) = replay::check::<DropsCertificates>(&fixture.log, &snapshots(4, at(4)), &Files::new());
     assert_eq!(found.len(), 1, "{found:?}");
-    assert!(found[0].contains("the result of entry 5 differs"), "{found:?}");
+    assert!(
+        found[0].says(phrase!("the result of entry 5 differs")),
+        "{found:?}"
+    );
     // A snapshot that two nodes share is restored once. One that only one node has is checked too.
     let both = |on_n2: Vec<u8>| -> Snapshots {
         [(4, vec![(1, Bytes::from(at(4))), (2, Bytes::from(on_n2))])].into()
     };
     let (_, found) = replay::check::<PadsSnapshots>(&fixture.log, &both(at(4)), &Files::new());
     assert_eq!(found.len(), 2, "{found:?}");
-    assert!(found[1].contains("n1 and n2"), "{found:?}");
+    assert!(found[1].says(phrase!("n1 and n2")), "{found:?}");
     assert_eq!(violations(&both(at(4))), 0);
     assert!(violations(&both(at(3))) > 0);
 }
@@ -567,19 +571,22 @@ fn the_index_and_result_in_a_response_must_match_the_log() {
         change(&mut response);
         let found = violations(response);
         assert!(
-            found.len() == 1 && found[0].0 == "answers" && found[0].1.contains(what),
+            found.len() == 1 && found[0].0 == "answers" && found[0].1.says(what),
             "{found:?}"
         );
     };
     wrong(
         |response| response.index = response.index.map(|index| index + 1),
-        "the wrong index",
+        phrase!("the wrong index"),
     );
-    wrong(|response| response.words.push('x'), "was answered");
-    wrong(|response| response.accepted = Some(1), "booked 0 settlements");
+    wrong(|response| response.words.push('x'), phrase!("was answered"));
+    wrong(
+        |response| response.accepted = Some(1),
+        phrase!("booked 0 settlements"),
+    );
     wrong(
         |response| response.differs = Some("all differs".to_owned()),
-        "all differs",
+        phrase!("all differs"),
     );
 }
 

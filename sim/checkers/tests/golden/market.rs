@@ -15,6 +15,7 @@ use checkers::oracle::model::Statement;
 use ledger::base::canonical::Canonical as _;
 use loggen::Log;
 use loggen::cluster::Cluster;
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::log::Compared;
@@ -252,7 +253,7 @@ fn each_law_detects_a_result_that_breaks_it() {
         let (mut results, mut history) = valid.clone();
         damage(&mut results, &mut history);
         let found = check::<Product>(&results, &history);
-        let is_expected = |what: &String| what.starts_with(&format!("law {law} ")) && what.contains(part);
+        let is_expected = |what: &String| what.says_first(phrase!("law {law} ", law)) && what.contains(part);
         assert!(found.iter().any(is_expected), "law {law}, `{part}`: {found:#?}");
     }
 }

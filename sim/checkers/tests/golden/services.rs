@@ -10,6 +10,7 @@ use checkers::oracle::book::Book;
 use checkers::oracle::comparison::Payload;
 use checkers::services::{Findings, audit, billing, bills, events, forward, readings};
 use ledger::Body;
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::answers::Node;
@@ -66,7 +67,7 @@ fn assert_met(findings: &Findings, compared: u64) {
 
 #[track_caller]
 fn assert_violated(findings: &Findings, part: &str) {
-    let is_named = findings.violations.iter().any(|(_, what)| what.contains(part));
+    let is_named = findings.violations.iter().any(|(_, what)| what.says(part));
     assert!(is_named, "`{part}` in {:?}", findings.violations);
 }
 
@@ -98,8 +99,8 @@ fn a_forwarded_meter_has_what_it_measured_in_each_epoch() {
     assert_met(&check(FLAT, &[(7, 705), (8, 0)]), 2);
     assert_met(&check("roof", &[(7, -1_000)]), 1);
     let shifted = check(FLAT, &[(8, 705)]);
-    assert_violated(&shifted, "0 Wh in epoch 7, but 705 Wh");
-    assert_violated(&shifted, "705 Wh in epoch 8, but 0 Wh");
+    assert_violated(&shifted, phrase!("0 Wh in epoch 7, but 705 Wh"));
+    assert_violated(&shifted, phrase!("705 Wh in epoch 8, but 0 Wh"));
 }
 
 #[test]
@@ -127,12 +128,15 @@ fn a_bill_must_verify_and_equal_the_newest_certified_seals() {
 
     assert_violated(
         &check(&bill, Ok(earlier.clone())),
-        "differs from the bill that its proof gives",
+        phrase!("differs from the bill that its proof gives"),
     );
-    assert_violated(&check(&bill, Err("why".into())), "doesn't verify: why");
+    assert_violated(&check(&bill, Err("why".into())), phrase!("doesn't verify: why"));
     let mut unlinked = bill.clone();
     unlinked["unlinkedBlock"] = json!(indexes[6]);
-    assert_violated(&check(&unlinked, Err("why".into())), "doesn't verify: why");
+    assert_violated(
+        &check(&unlinked, Err("why".into())),
+        phrase!("doesn't verify: why"),
+    );
     let mut services = Services {
         bills: vec![issued(unlinked, Err("why".into()))],
         ..Services::default()
@@ -147,26 +151,34 @@ fn a_bill_must_verify_and_equal_the_newest_certified_seals() {
     services.bills[0].known_index = indexes[7];
     assert_violated(
         &bills::check(&services, &book),
-        "was certified before it was requested",
+        phrase!("was certified before it was requested"),
     );
 
     let mut outdated = earlier;
     outdated["period"]["asOfBlock"] = bill["period"]["asOfBlock"].clone();
     assert_violated(
         &check(&outdated, Ok(outdated.clone())),
-        "n2's bill of coop/member/flat for epochs 6 to 8 states 0.120000 as the amount bought under sun",
+        phrase!(
+            "n2's bill of coop/member/flat for epochs 6 to 8 states 0.120000 as the amount bought under sun"
+        ),
     );
     let defects: [Defect<Value>; 6] = [
-        ("0.705 as the kWh drawn", |b| {
+        (phrase!("0.705 as the kWh drawn"), |b| {
             b["period"]["drawnKwh"] = json!("0.705")
         }),
-        ("as the kWh fed in", |b| b["period"]["fedInKwh"] = json!("0.001")),
-        ("as the total due", |b| b["due"] = json!("-0.140000")),
-        ("states nothing as", |b| b["period"]["contracts"] = json!([])),
-        ("as the kWh bought", |b| {
+        (phrase!("as the kWh fed in"), |b| {
+            b["period"]["fedInKwh"] = json!("0.001")
+        }),
+        (phrase!("as the total due"), |b| b["due"] = json!("-0.140000")),
+        (phrase!("states nothing as"), |b| {
+            b["period"]["contracts"] = json!([])
+        }),
+        (phrase!("as the kWh bought"), |b| {
             b["period"]["contracts"][0]["energyKwh"] = json!("0.600")
         }),
-        ("doesn't certify", |b| b["period"]["asOfBlock"] = json!(1)),
+        (phrase!("doesn't certify"), |b| {
+            b["period"]["asOfBlock"] = json!(1)
+        }),
     ];
     for (part, introduce) in defects {
         let mut bill = bill.clone();
@@ -208,15 +220,15 @@ fn a_stream_may_omit_events_only_with_a_gap_and_may_invent_none() {
     assert_met(&check(|_| {}, false), events);
     let omissions: [Defect<EventBatch>; 5] = [
         (
-            "(600 Wh from eaf_generic_balancegroup to coop/member/flat in epoch 7)",
+            phrase!("(600 Wh from eaf_generic_balancegroup to coop/member/flat in epoch 7)"),
             |b| drop(b.statements.remove(0)),
         ),
-        ("omits statement", |b| drop(b.statements.pop())),
+        (phrase!("omits statement"), |b| drop(b.statements.pop())),
         (
-            "omits version 0 of the seal of coop/member/flat in epoch 7",
+            phrase!("omits version 0 of the seal of coop/member/flat in epoch 7"),
             |b| b.seals.clear(),
         ),
-        ("omits statement", |b| b.until += 1),
+        (phrase!("omits statement"), |b| b.until += 1),
         ("omits", |b| b.asset = None),
     ];
     for (part, omit) in omissions {
@@ -235,13 +247,13 @@ fn a_stream_may_omit_events_only_with_a_gap_and_may_invent_none() {
         for has_gap in [false, true] {
             assert_violated(
                 &check(invent, has_gap),
-                "an event that the log doesn't have there",
+                phrase!("an event that the log doesn't have there"),
             );
         }
     }
     assert_violated(
         &check(|b| b.until = 1, false),
-        "goes back without announcing a gap",
+        phrase!("goes back without announcing a gap"),
     );
 }
 
@@ -287,7 +299,7 @@ fn a_meter_draws_exactly_what_its_register_advances() {
     sent[3].0 += 1;
     assert_violated(
         &check(sent, None),
-        "the register of m has advanced by 378 Wh since its first reading, but 377 Wh are booked",
+        phrase!("the register of m has advanced by 378 Wh since its first reading, but 377 Wh are booked"),
     );
 }
 
@@ -313,16 +325,18 @@ fn an_audit_needs_the_committed_log_and_must_find_its_seals() {
     assert_met(&check(|_| {}), log.len() as u64);
     assert_met(&check(|a| drop(a.log.pop())), log.len() as u64 - 1);
     let defects: [Defect<Audit>; 6] = [
-        ("the log that n2 keeps for audits lacks entry 1", |a| {
+        (phrase!("the log that n2 keeps for audits lacks entry 1"), |a| {
             drop(a.log.remove(0))
         }),
-        ("has an entry 3 that", |a| a.log[2].1 = Payload::Blank),
-        ("has an entry 99 that", |a| a.log.push((99, Payload::Blank))),
-        ("fails the audit: why", |a| a.report = Err("why".into())),
-        ("but the audit finds 1", |a| {
+        (phrase!("has an entry 3 that"), |a| a.log[2].1 = Payload::Blank),
+        (phrase!("has an entry 99 that"), |a| {
+            a.log.push((99, Payload::Blank))
+        }),
+        (phrase!("fails the audit: why"), |a| a.report = Err("why".into())),
+        (phrase!("but the audit finds 1"), |a| {
             a.report.as_mut().unwrap()["seals"] = json!(1)
         }),
-        ("doesn't certify", |a| {
+        (phrase!("doesn't certify"), |a| {
             a.report.as_mut().unwrap()["newest"][1] = json!("00")
         }),
     ];
@@ -385,25 +399,30 @@ fn a_month_is_billed_once_and_adds_up_to_zero() {
     assert_met(&check(|_| {}), 2);
     assert_met(&check(|h| add_rival(h, false)), 3);
     let defects: [Defect<Services>; 8] = [
-        ("is recorded, but so is a different one", |h| add_rival(h, true)),
+        (phrase!("is recorded, but so is a different one"), |h| {
+            add_rival(h, true)
+        }),
         (
-            "the invoices total 3 ct, and the community's account -2 ct",
+            phrase!("the invoices total 3 ct, and the community's account -2 ct"),
             |h| body(h, 0)["account"]["total"] = json!(-2),
         ),
-        ("only with -11 ct of rounding", |h| {
+        (phrase!("only with -11 ct of rounding"), |h| {
             body(h, 0)["account"]["rounding"] = json!(-11)
         }),
-        ("billed to flat to 1300 Wh, but 700 Wh were delivered", |h| {
-            body(h, 1)["invoices"][0]["corrections"][0]["from_community"] = json!(700);
-        }),
-        ("billed to flat to 600 Wh, but 700 Wh", |h| {
+        (
+            phrase!("billed to flat to 1300 Wh, but 700 Wh were delivered"),
+            |h| {
+                body(h, 1)["invoices"][0]["corrections"][0]["from_community"] = json!(700);
+            },
+        ),
+        (phrase!("billed to flat to 600 Wh, but 700 Wh"), |h| {
             body(h, 1)["invoices"][0]["corrections"] = json!([])
         }),
-        ("has 0 runs for 02", |h| drop(listed(h).pop())),
-        ("has 2 runs for 01", |h| {
+        (phrase!("has 0 runs for 02"), |h| drop(listed(h).pop())),
+        (phrase!("has 2 runs for 01"), |h| {
             listed(h).push(json!({"month": "01", "root": "01"}))
         }),
-        ("has another run for 01", |h| {
+        (phrase!("has another run for 01"), |h| {
             listed(h)[0]["root"] = json!("other")
         }),
     ];

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crc32c::{crc32c, crc32c_append};
+use phrases::{Says as _, phrase};
 
 use checkers::oracle::comparison::Payload;
 use checkers::storage::failstop::Damaged;
@@ -193,7 +194,7 @@ fn a_segment_that_does_not_continue_the_one_before_is_a_break() {
         let changes = Tail::default().news(&disk);
         assert_eq!(changes.breaks.len(), 1);
         assert!(
-            changes.breaks[0].contains(word) && changes.breaks[0].contains(" 1 earlier frames"),
+            changes.breaks[0].contains(word) && changes.breaks[0].says(phrase!(" 1 earlier frames")),
             "{:?}",
             changes.breaks
         );
@@ -228,7 +229,7 @@ fn a_corrupt_log_must_not_be_continued_after_losing_frames() {
     cut.put(&path(1), &frame(1, 1, &records()[1].0));
     let message = damaged.look(4, &cut, true).expect("a frame was lost");
     assert!(
-        message.contains("n4") && message.contains("has lost 1 earlier frames"),
+        message.contains("n4") && message.says(phrase!("has lost 1 earlier frames")),
         "{message}"
     );
 }
@@ -258,7 +259,7 @@ fn a_node_that_lost_its_disk_must_not_receive_log_entries() {
     );
     assert_eq!(look(3, &disk(2, &[vote]), true), None, "it may ask for votes");
     let message = look(3, &disk(2, &[vote, entry]), true).expect("a violation");
-    assert!(message.contains("n3 lost its disk"), "{message}");
+    assert!(message.says(phrase!("n3 lost its disk")), "{message}");
     assert_eq!(
         look(3, &disk(2, &[vote, entry, entry]), true),
         None,
@@ -404,7 +405,7 @@ fn keeping_too_many_snapshots_is_a_violation() {
     assert_eq!(checker.look(7, &disk), None);
     disk.put(&format!("snapshot/{:020}.snap", 4), &[1]);
     let message = checker.look(7, &disk).expect("four snapshots");
-    assert!(message.contains("n7 keeps 4 snapshots"), "{message}");
+    assert!(message.says(phrase!("n7 keeps 4 snapshots")), "{message}");
 }
 
 #[test]
@@ -427,7 +428,10 @@ fn files_that_the_newest_snapshot_refers_to_must_be_kept() {
     // A file that the snapshot does not refer to may be deleted.
     assert_eq!(look(disk(3, names.as_bytes(), &whole[..2])), None);
     let message = look(disk(3, names.as_bytes(), &whole[..1])).expect("a file is missing");
-    assert!(message.contains(&format!("n7 is missing {second}")), "{message}");
+    assert!(
+        message.says(phrase!("n7 is missing {second}", second)),
+        "{message}"
+    );
     // A file is missing even if it was never seen on the disk.
     assert!(look(disk(5, names.as_bytes(), &[])).is_some());
     // A deliberately removed file may be absent until a peer supplies it again.
@@ -441,12 +445,15 @@ fn files_that_the_newest_snapshot_refers_to_must_be_kept() {
     assert_eq!(look_with(&mut checker, referenced_again), None);
     let message =
         look_with(&mut checker, disk(6, names.as_bytes(), &[])).expect("the other file is missing too");
-    assert!(message.contains(&format!("n7 is missing {first}")), "{message}");
+    assert!(message.says(phrase!("n7 is missing {first}", first)), "{message}");
     // Once the file has been restored, losing it again is a violation.
     assert_eq!(look_with(&mut checker, disk(6, names.as_bytes(), &whole)), None);
     let message =
         look_with(&mut checker, disk(6, names.as_bytes(), &whole[..1])).expect("the file is missing again");
-    assert!(message.contains(&format!("n7 is missing {second}")), "{message}");
+    assert!(
+        message.says(phrase!("n7 is missing {second}", second)),
+        "{message}"
+    );
     let mut look = |disk: Files| look_with(&mut checker, disk);
     // A file that only an older snapshot referred to may be deleted.
     assert_eq!(look(disk(7, first.as_bytes(), &whole[..1])), None);
@@ -496,20 +503,17 @@ fn an_idle_node_keeps_no_obsolete_files() {
     assert_eq!(violations(4, &[1, 3], 1, &needed), [""; 0]);
     assert_eq!(violations(4, &[], 5, &needed), [""; 0]);
     let assert_one = |messages: Vec<String>, expected: &str| {
-        assert!(
-            messages.len() == 1 && messages[0].contains(expected),
-            "{messages:?}"
-        )
+        assert!(messages.len() == 1 && messages[0].says(expected), "{messages:?}")
     };
     assert_one(
         violations(4, &[1, 2], 1, &needed),
-        "purged its log only up to entry 2",
+        phrase!("purged its log only up to entry 2"),
     );
     assert_one(
         violations(4, &[], 4, &needed),
-        "purged its log only up to entry none",
+        phrase!("purged its log only up to entry none"),
     );
-    assert_one(violations(4, &[4], 0, &needed), "segments 1 and 2");
+    assert_one(violations(4, &[4], 0, &needed), phrase!("segments 1 and 2"));
     let more = [0, 2, 3];
     assert_one(
         violations(3, &[3], 0, &more),
@@ -531,10 +535,10 @@ fn an_idle_node_keeps_no_obsolete_files() {
     disk.put("snapshot/4.draft", b"half of one");
     assert_one(
         retention::at_rest(7, &disk, 0, &disk.paths(), &BTreeSet::new()),
-        "temporary file snapshot/4.draft",
+        phrase!("temporary file snapshot/4.draft"),
     );
     let nothing = retention::at_rest(7, &Files::default(), 0, &[], &BTreeSet::new());
-    assert_one(nothing, "has no snapshot");
+    assert_one(nothing, phrase!("has no snapshot"));
 }
 
 #[test]
@@ -549,17 +553,20 @@ fn a_node_takes_snapshots_and_purges_its_log_automatically() {
         retention::left_alone(7, &disk, applied, 400, 100)
     };
     let assert_reports = |found: Option<String>, expected: &str| {
-        assert!(found.is_some_and(|found| found.contains(expected)), "{expected}")
+        assert!(found.is_some_and(|found| found.says(expected)), "{expected}")
     };
     // Up to 20 entries of slack are allowed.
     assert_eq!(violation(419, None, None), None);
-    assert_reports(violation(420, None, None), "applied 421 entries since");
+    assert_reports(violation(420, None, None), phrase!("applied 421 entries since"));
     assert_eq!(violation(1_420, Some(1_000), Some(900)), None);
     assert_reports(
         violation(1_421, Some(1_000), Some(900)),
-        "applied 421 entries since",
+        phrase!("applied 421 entries since"),
     );
     assert_eq!(violation(1_000, Some(1_000), Some(880)), None);
-    assert_reports(violation(1_000, Some(1_000), Some(879)), "keeps 121 entries");
-    assert_reports(violation(1_000, Some(1_000), None), "keeps 1001 entries");
+    assert_reports(
+        violation(1_000, Some(1_000), Some(879)),
+        phrase!("keeps 121 entries"),
+    );
+    assert_reports(violation(1_000, Some(1_000), None), phrase!("keeps 1001 entries"));
 }

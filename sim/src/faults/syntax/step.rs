@@ -549,6 +549,9 @@ fn check_different(fields: &str, first: u64, second: u64) -> Result<(), String> 
 
 #[cfg(test)]
 mod tests {
+
+    use phrases::{Says as _, phrase};
+
     use super::*;
     use crate::faults::Plan;
 
@@ -635,10 +638,10 @@ mod tests {
             ("'delay'", "`round-trip`"),
             ("'lose'", "`lose-connections`"),
             ("'mend'", "`heal`"),
-            ("'wrong'\nfor = '1s'", "takes no `for`"),
-            ("'slow'\nby = '1s'", "has no `by`"),
+            ("'wrong'\nfor = '1s'", phrase!("takes no `for`")),
+            ("'slow'\nby = '1s'", phrase!("has no `by`")),
         ] {
-            assert!(read(fields).unwrap_err().contains(advice), "{fields}");
+            assert!(read(fields).unwrap_err().says(advice), "{fields}");
         }
     }
 
@@ -726,98 +729,119 @@ mod tests {
         }
         for (founders, joiners) in [(3, vec![]), (2, vec![3])] {
             let error = step.read(founders, &BTreeSet::from_iter(joiners)).unwrap_err();
-            assert!(error.contains("has all nodes"), "{error}");
+            assert!(error.says(phrase!("has all nodes")), "{error}");
         }
     }
 
     #[test]
     fn errors_name_the_mistake_and_the_expected_input() {
         for (text, message) in [
-            ("at = \"2s\"\ndo = \"partitoin\"", "did you mean `partition`?"),
-            ("at = \"2\"\ndo = \"ring\"", "`at`: invalid duration `2`"),
-            ("at = 2\ndo = \"ring\"", "expected a duration such as \"5s\""),
+            (
+                "at = \"2s\"\ndo = \"partitoin\"",
+                phrase!("did you mean `partition`?"),
+            ),
+            ("at = \"2\"\ndo = \"ring\"", phrase!("`at`: invalid duration `2`")),
+            (
+                "at = 2\ndo = \"ring\"",
+                phrase!("expected a duration such as \"5s\""),
+            ),
             (
                 "at = \"2s\"\ndo = \"end-kill\"\nnode = 1",
-                "`kill` is not a partition",
+                phrase!("`kill` is not a partition"),
             ),
-            ("at = \"1.0005s\"\ndo = \"ring\"", "invalid duration"),
+            ("at = \"1.0005s\"\ndo = \"ring\"", phrase!("invalid duration")),
             (
                 "at = \"2s\"\ndo = \"kill\"\nnode = 26",
-                "`node` is 26; expected a node from 1 to 5",
+                phrase!("`node` is 26; expected a node from 1 to 5"),
             ),
             (
                 "at = \"2s\"\ndo = \"join\"\nnode = 2",
-                "`node` is 2; expected an unused node id, 6 to 20",
+                phrase!("`node` is 2; expected an unused node id, 6 to 20"),
             ),
-            ("at = \"2s\"\ndo = \"kill\"", "`kill` needs either `node`"),
+            (
+                "at = \"2s\"\ndo = \"kill\"",
+                phrase!("`kill` needs either `node`"),
+            ),
             (
                 "at = \"2s\"\ndo = \"kill\"\nnode = 1\nfrom = 2",
-                "`kill` has no `from`; it takes node or nodes",
+                phrase!("`kill` has no `from`; it takes node or nodes"),
             ),
             (
                 "at = \"2s\"\ndo = \"one-way\"\nfrom = 2\nto = 2",
-                "`from` and `to` are both 2",
+                phrase!("`from` and `to` are both 2"),
             ),
             (
                 "at = \"2s\"\ndo = \"crash\"\nnode = 1\nloses = \"all\"",
-                "expected `everything`, `some` or `nothing`",
+                phrase!("expected `everything`, `some` or `nothing`"),
             ),
             (
                 "at = \"2s\"\ndo = \"rot\"\nnode = 1\nfor = \"1s\"",
-                "takes no `for`",
+                phrase!("takes no `for`"),
             ),
             (
                 "at = \"2s\"\ndo = \"damage-archive\"",
-                "`damage-archive` needs either `node`",
+                phrase!("`damage-archive` needs either `node`"),
             ),
-            ("at = \"2s\"\ndo = \"pause\"\nnode = 1", "`pause` needs `for`"),
-            ("at = \"2s\"\ndo = \"blink-leader\"", "`blink-leader` needs `for`"),
+            (
+                "at = \"2s\"\ndo = \"pause\"\nnode = 1",
+                phrase!("`pause` needs `for`"),
+            ),
+            (
+                "at = \"2s\"\ndo = \"blink-leader\"",
+                phrase!("`blink-leader` needs `for`"),
+            ),
             (
                 "at = \"2s\"\ndo = \"slow-disk\"\nnode = 1\nby = \"11s\"",
-                "`by` is `11s`; expected 1ms to 10s",
+                phrase!("`by` is `11s`; expected 1ms to 10s"),
             ),
             (
                 "at = \"2s\"\ndo = \"slow-disk\"\nnode = 1\nby = \"-1s\"",
-                "`by`: invalid duration `-1s`",
+                phrase!("`by`: invalid duration `-1s`"),
             ),
             (
                 "at = \"2s\"\ndo = \"stall-followers\"",
-                "`stall-followers` needs `for`",
+                phrase!("`stall-followers` needs `for`"),
             ),
             (
                 "at = \"2s\"\ndo = \"clock-jump\"\nnode = 1",
-                "`clock-jump` needs `by`",
+                phrase!("`clock-jump` needs `by`"),
             ),
             (
                 "at = '2s'\ndo = 'kill'\nnode = 'boss'",
-                "expected a node id or \"leader\"",
+                phrase!("expected a node id or \"leader\""),
             ),
             (
                 "at = '2s'\ndo = 'start'\nnode = 'leader'",
-                "give that fault a `for`",
+                phrase!("give that fault a `for`"),
             ),
             (
                 "at = '2s'\ndo = 'join'\nnode = 'leader'",
-                "no effect on the leader",
+                phrase!("no effect on the leader"),
             ),
             (
                 "at = '2s'\ndo = 'crash-at-file'\nnode = 1\nfile = 'x'",
-                "`file` is `x`; expected `log`",
+                phrase!("`file` is `x`; expected `log`"),
             ),
-            ("at = '2s'\ndo = 'tunnel-mtu'\nby = '400 bytes'", "needs `nodes`"),
-            ("at = '2s'\ndo = 'tunnel-mtu'\nnodes = [1]", "needs `by`"),
+            (
+                "at = '2s'\ndo = 'tunnel-mtu'\nby = '400 bytes'",
+                phrase!("needs `nodes`"),
+            ),
+            ("at = '2s'\ndo = 'tunnel-mtu'\nnodes = [1]", phrase!("needs `by`")),
             (
                 "at = '2s'\ndo = 'tunnel-mtu'\nnodes = [1]\nby = '400'",
-                "`by` is `400`; expected a size",
+                phrase!("`by` is `400`; expected a size"),
             ),
             (
                 "at = '2s'\ndo = 'tunnel-mtu'\nnodes = [1]\nby = 'unlimited'",
-                "To end the fault",
+                phrase!("To end the fault"),
             ),
-            ("at = \"2s\"\ndo = \"ring\"\nsize = 1", "unknown field `size`"),
+            (
+                "at = \"2s\"\ndo = \"ring\"\nsize = 1",
+                phrase!("unknown field `size`"),
+            ),
         ] {
             let error = step(text).unwrap_err();
-            assert!(error.contains(message), "{text}\n{error}");
+            assert!(error.says(message), "{text}\n{error}");
         }
     }
 }

@@ -50,6 +50,8 @@ fn nearest(given: &str) -> Vec<&'static str> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -60,9 +62,8 @@ mod tests {
         assert!(nearest("earthquake").is_empty());
 
         assert!(COMMON.iter().all(|common| names().any(|name| name == *common)));
-        assert!(
-            describe("earthquake")
-                .starts_with("unknown fault `earthquake`. The common faults are partition, ")
-        );
+        assert!(describe("earthquake").says_first(phrase!(
+            "unknown fault `earthquake`. The common faults are partition, "
+        )));
     }
 }

@@ -81,6 +81,9 @@ fn describe(wait: Bounds, moments: &Moments) -> String {
 
 #[cfg(test)]
 mod tests {
+
+    use phrases::{Only, Says as _, phrase};
+
     use super::*;
     use crate::report::waits::Measurement;
 
@@ -130,10 +133,10 @@ mod tests {
         for limit_ms in [99, 100] {
             assert_eq!(
                 text(End::Within(100), limit_ms),
-                "the wait was 100ms, from 2s; 3 writes"
+                Only(phrase!("the wait was 100ms, from 2s; 3 writes"))
             );
         }
-        assert!(text(End::Unseen, 100).contains("was at least 100ms, from 2s"));
-        assert!(text(End::Within(200), 100).contains("was between 100ms and 200ms"));
+        assert!(text(End::Unseen, 100).says(phrase!("was at least 100ms, from 2s")));
+        assert!(text(End::Within(200), 100).says(phrase!("was between 100ms and 200ms")));
     }
 }

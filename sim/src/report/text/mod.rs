@@ -356,6 +356,7 @@ mod tests {
     use crate::faults::timeline::Timeline;
     use crate::report::test_events;
     use checkers::Violation;
+    use phrases::{Says as _, phrase};
 
     fn event(at_ms: u64, who: Origin, what: EventKind) -> Event {
         Event { at_ms, who, what }
@@ -461,8 +462,8 @@ FAILED: durability violated
             .remove(1)
             .what
         };
-        assert!(second_leader([1, 2], false).ends_with("the higher node id wins"));
-        assert!(second_leader([2, 1], false).ends_with("n2 has already led"));
-        assert!(second_leader([1, 2], true).ends_with("n1 has already led"));
+        assert!(second_leader([1, 2], false).says_last(phrase!("the higher node id wins")));
+        assert!(second_leader([2, 1], false).says_last(phrase!("n2 has already led")));
+        assert!(second_leader([1, 2], true).says_last(phrase!("n1 has already led")));
     }
 }

@@ -1,5 +1,7 @@
 //! Each kind of wait, measured on small timelines.
 
+use phrases::{Only, phrase};
+
 use super::End::{Never, Unseen, Within};
 use super::*;
 use crate::faults::Fault;
@@ -75,7 +77,7 @@ fn a_final_seal_waits_for_the_certificate_of_its_own_block() {
     assert_eq!(bounds(measure(&events)), (1_500, 4_510, Within(4_510)));
     assert_eq!(
         measure(&events).unwrap().detail,
-        "of 2 epochs, epoch 1 waited longest"
+        Only(phrase!("of 2 epochs, epoch 1 waited longest"))
     );
     assert!(final_seals(&run(&events), &[], None).is_err());
 }

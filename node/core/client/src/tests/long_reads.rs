@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use phrases::{Says as _, phrase};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::*;
@@ -84,7 +85,7 @@ async fn a_bill_and_its_diagnosis_are_sent_once_and_awaited_with_progress() {
                 .recv()
                 .await
                 .expect("a report")
-                .contains("is working on it")
+                .says(phrase!("is working on it"))
         );
     }
 }
@@ -113,7 +114,7 @@ async fn a_bill_ends_at_its_timeout_or_at_a_longer_call_timeout() {
 
         let ended = call(&client, "balancing.bill").await;
         assert!(
-            matches!(&ended, (Err(Error::NoAnswer(why)), 40..=41) if why.contains("within 40 s")),
+            matches!(&ended, (Err(Error::NoAnswer(why)), 40..=41) if why.says(phrase!("within 40 s"))),
             "{ended:?}"
         );
         assert_eq!(requests.len(), 1);

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use phrases::{Says as _, phrase};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -123,7 +124,7 @@ fn write() -> ApiRequest {
 #[track_caller]
 fn assert_unknown(result: Result<impl std::fmt::Debug, Error>, cause: &str) {
     assert!(
-        matches!(&result, Err(Error::NoAnswer(why)) if why.contains(cause) && why.ends_with("may have taken effect")),
+        matches!(&result, Err(Error::NoAnswer(why)) if why.says(cause) && why.says_last(phrase!("may have taken effect"))),
         "{result:?}"
     );
 }

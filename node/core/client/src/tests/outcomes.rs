@@ -1,6 +1,7 @@
 //! A write is reported as refused only if it had no effect, and as done only if a node said so.
 
 use ed25519_dalek::SigningKey;
+use phrases::phrase;
 use tokio::time::Instant;
 
 use super::*;
@@ -39,17 +40,20 @@ async fn a_proxys_refusal_after_a_lost_response_is_retried() {
         }
     }
     for outcome in outcomes(&[DROP, page("404 No")], Duration::from_millis(200)).await {
-        assert_unknown(outcome, "no answer");
+        assert_unknown(outcome, phrase!("no answer"));
     }
 }
 
 #[tokio::test]
 async fn a_success_counts_only_if_it_is_a_nodes_and_complete() {
     for (response, cause) in [
-        (page("200 OK"), "not a GridSeal node"),
-        (foreign("200 OK", "{}"), "not a GridSeal node"),
-        (foreign("204 No Content", ""), "not a GridSeal node"),
-        (reply("200 OK", r#"{"index":1,"pend"#), "not complete JSON"),
+        (page("200 OK"), phrase!("not a GridSeal node")),
+        (foreign("200 OK", "{}"), phrase!("not a GridSeal node")),
+        (foreign("204 No Content", ""), phrase!("not a GridSeal node")),
+        (
+            reply("200 OK", r#"{"index":1,"pend"#),
+            phrase!("not complete JSON"),
+        ),
     ] {
         for outcome in outcomes(&[response], Duration::ZERO).await {
             assert_unknown(outcome, cause);
@@ -141,7 +145,7 @@ async fn a_node_of_another_cluster_does_not_hide_a_lost_response() {
         serving(genesis(2)).await.0,
     ];
     let client = signing(Client::new(nodes, TIMEOUT));
-    assert_unknown(client.call(0, &write()).await, "belongs to cluster");
+    assert_unknown(client.call(0, &write()).await, phrase!("belongs to cluster"));
 }
 
 #[tokio::test]
@@ -221,7 +225,7 @@ async fn a_call_that_gives_up_has_a_nodes_explanation_although_another_node_is_s
 
         assert_unknown(
             client.call(first, &write()).await,
-            "503 member_version_unknown: no",
+            phrase!("503 member_version_unknown: no"),
         );
     }
 }

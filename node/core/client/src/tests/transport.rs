@@ -1,5 +1,7 @@
 //! Connections, timeouts and failover.
 
+use phrases::{Says as _, phrase};
+
 use super::*;
 
 #[tokio::test]
@@ -63,7 +65,9 @@ async fn a_rate_limit_is_waited_out_or_returned_but_hides_no_unknown_outcome() {
     assert_eq!(status().await, Ok(200));
     assert!(began.elapsed() >= Duration::from_secs(1));
     assert_eq!(status().await, Ok(429));
-    assert!(matches!(status().await, Err(Error::NoAnswer(why)) if why.ends_with("may have taken effect")));
+    assert!(
+        matches!(status().await, Err(Error::NoAnswer(why)) if why.says_last(phrase!("may have taken effect")))
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -104,7 +108,7 @@ async fn a_connection_is_reused_and_a_request_lost_on_it_is_not_resent() {
     assert!(matches!(first, Ok(Ok(_))), "{first:?}");
     // A resent request would wait on a new connection and time out.
     assert!(
-        matches!(&second, Ok(Err(why)) if why.contains("connection closed")),
+        matches!(&second, Ok(Err(why)) if why.says(phrase!("connection closed"))),
         "{second:?}"
     );
 }
@@ -114,7 +118,7 @@ async fn an_invalid_address_is_reported() {
     let client = Client::new(["no port".to_owned()], Duration::ZERO);
     let sent = client.send(0, &ApiRequest::get("/readyz")).await;
     assert!(
-        matches!(&sent, Ok(Err(why)) if why.contains("expected HOST:PORT")),
+        matches!(&sent, Ok(Err(why)) if why.says(phrase!("expected HOST:PORT"))),
         "{sent:?}"
     );
 }
@@ -158,7 +162,7 @@ async fn a_proxy_error_is_an_unknown_outcome_and_is_retried_with_the_same_key() 
         assert_eq!(next_key(&mut requests).await, "k");
         let alone = Client::new([proxy], Duration::ZERO).call(0, &request).await;
         assert!(
-            matches!(&alone, Err(Error::NoAnswer(why)) if why.contains("may have taken effect")),
+            matches!(&alone, Err(Error::NoAnswer(why)) if why.says(phrase!("may have taken effect"))),
             "{alone:?}"
         );
     }
@@ -176,7 +180,7 @@ async fn a_silent_node_is_abandoned_and_then_tried_last() {
     let request = ApiRequest::once("a.b", &json!({}), "k");
     let first = client.call(0, &request).await.expect_err("silence").to_string();
     assert!(
-        first.ends_with("it doesn't respond; it may have taken effect"),
+        first.says_last(phrase!("it doesn't respond; it may have taken effect")),
         "{first}"
     );
     assert_eq!(client.call(0, &request).await.expect("an answer").node, node);
@@ -202,7 +206,7 @@ async fn a_cut_off_node_that_holds_requests_is_abandoned_and_then_tried_last() {
         .expect_err("it is held")
         .to_string();
     assert!(
-        first.ends_with("it isn't ready; it may have taken effect"),
+        first.says_last(phrase!("it isn't ready; it may have taken effect")),
         "{first}"
     );
     let alive = client.send(0, &ApiRequest::get("/healthz")).await;
@@ -213,15 +217,15 @@ async fn a_cut_off_node_that_holds_requests_is_abandoned_and_then_tried_last() {
 #[tokio::test]
 async fn a_limited_client_refuses_a_long_or_wide_response() {
     for (body, limit) in [
-        ("x".repeat(400_001), "400000 bytes"),
-        ("[0,".repeat(60_000), "JSON values"),
+        ("x".repeat(400_001), phrase!("400000 bytes")),
+        ("[0,".repeat(60_000), phrase!("JSON values")),
     ] {
         let client = Client::new([serving(reply("200 OK", &body)).await.0], Duration::ZERO)
             .with_response_limit(400_000);
         assert_unknown(client.call(0, &write()).await, limit);
         let result = client.call(0, &ApiRequest::new("a.b", &json!({}))).await;
         assert!(
-            matches!(result, Err(Error::Impossible(why)) if why.contains(limit)),
+            matches!(result, Err(Error::Impossible(why)) if why.says(limit)),
             "{limit}"
         );
     }

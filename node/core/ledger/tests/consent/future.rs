@@ -2,6 +2,7 @@
 //! wait.
 
 use ledger::model::contract::LAST_PRIORITY;
+use phrases::{Says as _, phrase};
 
 use super::*;
 
@@ -39,7 +40,7 @@ fn a_change_that_affects_a_contract_waits_for_its_notice_or_the_other_side() {
     ] {
         let cluster = &mut protected();
         assert!(
-            act(cluster, author, &action).starts_with("from 10097, or sooner"),
+            act(cluster, author, &action).says_first(phrase!("from 10097, or sooner")),
             "{action:?}"
         );
         assert_eq!(
@@ -49,7 +50,7 @@ fn a_change_that_affects_a_contract_waits_for_its_notice_or_the_other_side() {
         );
         for signer in [author, ADMINS[0], ADMINS[1]] {
             assert!(
-                act(cluster, signer, &action).ends_with("or 0 admins"),
+                act(cluster, signer, &action).says_last(phrase!("or 0 admins")),
                 "{action:?}"
             );
         }
@@ -366,7 +367,7 @@ fn a_members_contracts_with_itself_neither_drain_nor_bind_its_group() {
     );
     act(cluster, SELLER, &Action::Grant { grant: grant.clone() });
     act(cluster, THIRD, &add(sale("x", "c/x", "c/y", Delivery::Firm), 1));
-    assert!(act(cluster, THIRD, &rule("c/x", Some("a/group"), None)).starts_with("from 10097"));
+    assert!(act(cluster, THIRD, &rule("c/x", Some("a/group"), None)).says_first(phrase!("from 10097")));
     agree(
         cluster,
         [THIRD, THIRD],

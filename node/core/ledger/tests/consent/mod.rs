@@ -18,6 +18,7 @@ use ledger::{
     Action, AssetId, Body, Epoch, Genesis, GramsCo2, Grant, Ledger, MicroCurrency, Outcome, Role, Settlement,
     Wh,
 };
+use phrases::{Says as _, phrase};
 
 use crate::common::{Cluster, genesis, key, public};
 
@@ -349,7 +350,10 @@ fn ending_a_contract_early_or_reviving_it_needs_the_other_side_and_no_admins_hel
             assert_eq!(act(cluster, signer, &action), waits, "{action:?}");
         }
         assert_eq!(act(cluster, THIRD, &action), "missing_role");
-        assert!(act(cluster, BUYER, &action).starts_with("from "), "{action:?}");
+        assert!(
+            act(cluster, BUYER, &action).says_first(phrase!("from ")),
+            "{action:?}"
+        );
         assert_eq!(cluster.ledger.pending_actions().count(), 0);
     }
 }
@@ -371,7 +375,9 @@ fn backdated_changes_need_the_counterparties_or_a_majority_of_the_admins() {
             );
             let outcomes = Vec::from_iter(consenting.iter().map(|signer| act(cluster, *signer, &action)));
             assert_eq!(
-                outcomes.iter().position(|outcome| outcome.starts_with("from ")),
+                outcomes
+                    .iter()
+                    .position(|outcome| outcome.says_first(phrase!("from "))),
                 Some(consenting.len() - 1)
             );
         }

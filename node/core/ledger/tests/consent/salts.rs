@@ -2,6 +2,7 @@
 
 use ledger::crypto::merkle;
 use ledger::query::certificate::Proof;
+use phrases::{Says as _, phrase};
 
 use super::*;
 
@@ -93,7 +94,7 @@ fn pending_values_are_known_only_by_their_alias() {
     let withdraw = |action| Action::Withdraw { action };
 
     assert_eq!(act(cluster, SELLER, &cosign(hidden.digest())), "unknown_pending");
-    assert!(act(cluster, SELLER, &cosign(alias)).starts_with("waits"));
+    assert!(act(cluster, SELLER, &cosign(alias)).says_first(phrase!("waits")));
     assert_eq!(
         act(cluster, SELLER, &withdraw(hidden.digest())),
         "unknown_pending"

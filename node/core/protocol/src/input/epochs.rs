@@ -152,6 +152,7 @@ fn time(number: i64) -> Option<(&'static str, i64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use phrases::{Says as _, phrase};
     use proofs::bill::Period;
     use proofs::epoch_text::{end, last_moment, start};
     use proptest::prelude::*;
@@ -237,22 +238,25 @@ mod tests {
     fn a_timestamp_sent_as_an_epoch_gets_a_hint_with_its_epoch() {
         let sent = |text: &str| Json::Text(text.to_owned());
         for (text, part) in [
-            ("8099616", "divided by 900000"),
-            ("1766563200", "Unix seconds, which are in epoch 1962848"),
-            ("1766563200000", "Unix milliseconds, which are in epoch 1962848"),
+            ("8099616", phrase!("divided by 900000")),
+            ("1766563200", phrase!("Unix seconds, which are in epoch 1962848")),
+            (
+                "1766563200000",
+                phrase!("Unix milliseconds, which are in epoch 1962848"),
+            ),
             (
                 "1766563200000000",
-                "Unix microseconds, which are in epoch 1962848",
+                phrase!("Unix microseconds, which are in epoch 1962848"),
             ),
             (
                 "1766563200000000000",
-                "Unix nanoseconds, which are in epoch 1962848",
+                phrase!("Unix nanoseconds, which are in epoch 1962848"),
             ),
-            ("99999999999999999999999999", "divided by 900000"),
-            ("2026-12-24T08:00:00Z", "divided by 900000"),
+            ("99999999999999999999999999", phrase!("divided by 900000")),
+            ("2026-12-24T08:00:00Z", phrase!("divided by 900000")),
         ] {
             assert!(settled(900_000)(&sent(text)).is_err(), "{text} was taken");
-            assert!(help(900_000, &sent(text)).ends_with(part), "{text}");
+            assert!(help(900_000, &sent(text)).says_last(part), "{text}");
         }
         for (epoch_ms, last) in [(900_000, "8099615"), (3_600_000, "2024903"), (1000, "7289654399")] {
             assert!(settled(epoch_ms)(&sent(last)).is_ok(), "{last}");

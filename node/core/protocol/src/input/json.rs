@@ -193,6 +193,8 @@ struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     fn parse(text: &str) -> Result<Json, String> {
@@ -227,23 +229,26 @@ mod tests {
     #[test]
     fn malformed_json_is_refused_with_its_position() {
         for (text, part) in [
-            ("{\"a\":1,\n \"b\":}", "line 2 column"),
+            ("{\"a\":1,\n \"b\":}", phrase!("line 2 column")),
             ("", "EOF"),
-            ("{} x", "trailing characters at line 1 column 4"),
+            ("{} x", phrase!("trailing characters at line 1 column 4")),
             ("01", "column"),
             ("NaN", "column"),
-            (r#"{"a":1,"a":2}"#, "the name \"a\" appears twice"),
-            (r#"{"x":{"a":1,"\u0061":2}}"#, "the name \"a\" appears twice"),
-            (r#""\ud800""#, "hex escape"),
+            (r#"{"a":1,"a":2}"#, phrase!("the name \"a\" appears twice")),
+            (
+                r#"{"x":{"a":1,"\u0061":2}}"#,
+                phrase!("the name \"a\" appears twice"),
+            ),
+            (r#""\ud800""#, phrase!("hex escape")),
         ] {
             let error = parse(text).expect_err(text);
-            assert!(error.contains(part), "{text}: {error}");
+            assert!(error.says(part), "{text}: {error}");
         }
         assert!(
             Json::parse(b"\"\xff\"")
                 .expect_err("not UTF-8")
                 .0
-                .contains("byte 1")
+                .says(phrase!("byte 1"))
         );
     }
 

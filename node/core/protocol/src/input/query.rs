@@ -101,6 +101,8 @@ fn unescape(text: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     fn json(query: &str) -> String {
@@ -136,26 +138,26 @@ mod tests {
     #[test]
     fn broken_queries_are_refused() {
         for (query, part) in [
-            ("a=%", "invalid escape"),
-            ("a=%4", "invalid escape"),
-            ("a=%%41", "invalid escape"),
-            ("a=%zz", "invalid escape"),
-            ("a=%ff", "invalid escape"),
-            ("%e4=1", "invalid escape"),
-            ("a[b=1", "brackets"),
-            ("[a]=1", "brackets"),
-            ("a]b[=1", "brackets"),
-            ("a[b]c=1", "brackets"),
-            ("=1", "brackets"),
+            ("a=%", phrase!("invalid escape")),
+            ("a=%4", phrase!("invalid escape")),
+            ("a=%%41", phrase!("invalid escape")),
+            ("a=%zz", phrase!("invalid escape")),
+            ("a=%ff", phrase!("invalid escape")),
+            ("%e4=1", phrase!("invalid escape")),
+            ("a[b=1", phrase!("brackets")),
+            ("[a]=1", phrase!("brackets")),
+            ("a]b[=1", phrase!("brackets")),
+            ("a[b]c=1", phrase!("brackets")),
+            ("=1", phrase!("brackets")),
             ("a=1&a=2", "twice"),
             ("a=1&a[b]=2", "twice"),
             ("a[b]=2&a=1", "twice"),
         ] {
-            assert!(json(query).contains(part), "{query}: {}", json(query));
+            assert!(json(query).says(part), "{query}: {}", json(query));
         }
-        assert!(json(&format!("a{}=1", "[b]".repeat(50))).contains("too deep"));
+        assert!(json(&format!("a{}=1", "[b]".repeat(50))).says(phrase!("too deep")));
         assert!(json(&"a=1&".repeat(2000)).contains("twice"));
         let many: String = (0..2000).map(|i| format!("a{i}=1&")).collect();
-        assert!(json(&many).contains("more than 1000"));
+        assert!(json(&many).says(phrase!("more than 1000")));
     }
 }

@@ -42,6 +42,7 @@ pub(super) fn list<'a>(statements: impl IntoIterator<Item = &'a Statement>) -> S
 #[cfg(test)]
 mod tests {
     use super::*;
+    use phrases::{Only, phrase};
     use serde_json::json;
 
     #[test]
@@ -52,7 +53,9 @@ mod tests {
         );
         assert_eq!(
             between(&own, &claimed),
-            "energy_in is 0 as recomputed, and 1 in the ledger; standing is 5 as recomputed, and null in the ledger"
+            Only(phrase!(
+                "energy_in is 0 as recomputed, and 1 in the ledger; standing is 5 as recomputed, and null in the ledger"
+            ))
         );
     }
 }

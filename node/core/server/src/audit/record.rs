@@ -118,6 +118,7 @@ pub fn unpack(chunk: &[u8]) -> io::Result<Vec<(u64, Record)>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use phrases::{Says as _, phrase};
     use proptest::prelude::*;
 
     fn records() -> Vec<(u64, Record)> {
@@ -145,10 +146,13 @@ mod tests {
 
     #[test]
     fn a_chunk_that_decompresses_beyond_the_limits_is_refused() {
-        for (bytes, expected) in [(9 * (MAX_RECORDS + 1), "250000 records"), (33 << 20, "32 MiB")] {
+        for (bytes, expected) in [
+            (9 * (MAX_RECORDS + 1), phrase!("250000 records")),
+            (33 << 20, phrase!("32 MiB")),
+        ] {
             let chunk = pack(&[vec![0; bytes].into()]).expect("in memory");
             assert!(
-                unpack(&chunk).is_err_and(|error| error.to_string().contains(expected)),
+                unpack(&chunk).is_err_and(|error| error.to_string().says(expected)),
                 "{expected}"
             );
         }

@@ -318,6 +318,7 @@ mod tests {
     use futures::FutureExt as _;
     use ledger::{Action, Body, Signature};
     use loggen::cluster::{Cluster, attestation, genesis, node_key, public};
+    use phrases::{Says as _, phrase};
 
     use super::*;
     use crate::community::{Progress, Query, Resident, compute, example};
@@ -392,7 +393,7 @@ mod tests {
         audit(false).expect("the run matches");
         let found = audit(true).expect_err("the root differs");
         assert!(
-            matches!(&found, AuditError::Mismatch(what) if what.contains("billing run 1")),
+            matches!(&found, AuditError::Mismatch(what) if what.says(phrase!("billing run 1"))),
             "{found}"
         );
     }

@@ -87,6 +87,8 @@ fn list(nodes: &BTreeSet<NodeId>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -94,12 +96,12 @@ mod tests {
         let mut failing = FailingVoters::default();
         failing.undiallable.extend([2, 3]);
         let notice = stalled(1, &failing);
-        assert!(notice.contains("can't connect to nodes 2, 3."), "{notice}");
+        assert!(notice.says(phrase!("can't connect to nodes 2, 3.")), "{notice}");
         assert!(!notice.contains("MTU"), "{notice}");
 
         failing.losing_entries.insert(4);
         let notice = stalled(1, &failing);
-        assert!(notice.contains("entries for node 4 time out"), "{notice}");
+        assert!(notice.says(phrase!("entries for node 4 time out")), "{notice}");
         assert!(notice.contains("MTU"), "{notice}");
     }
 }

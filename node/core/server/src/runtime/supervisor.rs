@@ -157,6 +157,7 @@ impl Supervisor {
 #[cfg(test)]
 mod tests {
     use actix::{Handler, Message};
+    use phrases::{Says as _, phrase};
 
     use super::*;
 
@@ -197,15 +198,23 @@ mod tests {
         let falls = async {
             let ends = supervisor();
             ends.spawn("clerk", std::future::ready(()));
-            assert!(alarm(&ends).await.starts_with("the clerk ended"));
+            assert!(alarm(&ends).await.says_first(phrase!("the clerk ended")));
 
             let falls = supervisor();
             falls.spawn_actor("vase", Fragile).do_send(Fall);
-            assert!(alarm(&falls).await.starts_with("the vase panicked (it fell)"));
+            assert!(
+                alarm(&falls)
+                    .await
+                    .says_first(phrase!("the vase panicked (it fell)"))
+            );
 
             let errs = supervisor();
             errs.spawn_once("messenger", async { panic!("{}", 7) });
-            assert!(alarm(&errs).await.starts_with("the messenger panicked (7)"));
+            assert!(
+                alarm(&errs)
+                    .await
+                    .says_first(phrase!("the messenger panicked (7)"))
+            );
         };
         local.run_until(falls).await;
     }

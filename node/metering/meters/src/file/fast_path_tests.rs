@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use phrases::{Says as _, phrase};
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
@@ -388,7 +389,7 @@ fn runs_of_regular_rows_give_the_same_values_in_the_same_order_and_the_same_repo
             report
                 .skipped_names()
                 .iter()
-                .any(|what| what.contains("repeated value")),
+                .any(|what| what.says(phrase!("repeated value"))),
         );
     }
     assert!(
@@ -407,13 +408,13 @@ fn blocks_feed_the_checks_of_direction_and_counters() {
     // It stands still for longer than the sample.
     let rising = |row: i64| 1 + (row - 1_100).max(0);
     for (number, question) in [
-        (&solar as &dyn Fn(i64) -> i64, "solar roof"),
-        (&rising, "only ever rises"),
+        (&solar as &dyn Fn(i64) -> i64, phrase!("solar roof")),
+        (&rising, phrase!("only ever rises")),
     ] {
         let rows = (0..1_400).map(|row| format!("{};{}\n", 1_780_272_000 + row * 900, number(row)));
         let text = format!("start;Wh\n{}", rows.collect::<String>());
         let error = compare(0, &text, &Options::default()).1.expect_err("a question");
-        assert!(error.to_string().contains(question), "{error}");
+        assert!(error.to_string().says(question), "{error}");
         assert!(fast_path::BLOCK_ROWS.take() > 1_300);
     }
 }

@@ -150,6 +150,8 @@ impl<'a> Lookahead<'a> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use crate::base::error::Error;
     use crate::output::report::Report;
 
@@ -178,7 +180,7 @@ mod tests {
             .0
             .expect_err("a question");
         assert!(
-            unknown.to_string().starts_with("line 501: column 3 Cleo"),
+            unknown.to_string().says_first(phrase!("line 501: column 3 Cleo")),
             "{unknown}"
         );
         for last in ["GG;1", "Bezug;1,234"] {

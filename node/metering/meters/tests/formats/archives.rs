@@ -1,3 +1,5 @@
+use phrases::phrase;
+
 use super::national_xml::record;
 use super::{JUNE, TEN, assert_refused, edit, file, read, zip};
 
@@ -48,14 +50,20 @@ fn every_file_is_read_or_listed() {
     );
     assert_refused(
         zip(&[("anna.csv", &anna), ("ben.csv", b"a;b\n1;2\n")]),
-        "ben.csv: no table",
+        phrase!("ben.csv: no table"),
     );
     assert_refused(
         zip(&[("a.csv", &anna), ("b.xml", &file("gb-cut.xml"))]),
-        "b.xml: line",
+        phrase!("b.xml: line"),
     );
-    assert_refused(zip(&[("n.csv", &file("nem-96.csv"))]), "n.csv: the day has 96");
-    assert_refused(zip(&[("terms.pdf", b"%PDF")]), "no file of interval values");
+    assert_refused(
+        zip(&[("n.csv", &file("nem-96.csv"))]),
+        phrase!("n.csv: the day has 96"),
+    );
+    assert_refused(
+        zip(&[("terms.pdf", b"%PDF")]),
+        phrase!("no file of interval values"),
+    );
 }
 
 #[test]
@@ -109,7 +117,7 @@ fn energy_in_two_files_counts_once() {
     let other = table("Bezug", &[("00:15", "0,9"), ("00:30", "0,4")]);
     assert_refused(
         zip(&[("a.csv", &first), ("a.txt", &other)]),
-        "a.csv and a.txt have different values",
+        phrase!("a.csv and a.txt have different values"),
     );
 }
 
@@ -126,7 +134,7 @@ fn a_later_document_corrects_an_earlier_one() {
         "",
     );
     assert_eq!(both.flows(), [(TEN, 250), (TEN + 1, 300)]);
-    both.assert_note("issued later");
+    both.assert_note(phrase!("issued later"));
 }
 
 #[test]
@@ -139,5 +147,8 @@ fn a_copy_in_another_format_does_not_count_twice() {
     assert_eq!(all.sum(), read(feed, "").sum());
     assert!(all.summary.skipped_names().contains(&"data_formatted.html"));
     let values = table("Verbrauch", &[("00:00", "0,8"), ("01:00", "0,4")]);
-    assert_refused(zip(&[("a.csv", &values), ("b.txt", &values)]), "count twice");
+    assert_refused(
+        zip(&[("a.csv", &values), ("b.txt", &values)]),
+        phrase!("count twice"),
+    );
 }

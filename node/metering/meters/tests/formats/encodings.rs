@@ -1,4 +1,5 @@
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1250, WINDOWS_1252};
+use phrases::phrase;
 
 use super::sheets::{HTML, TWO};
 use super::{assert_refused, edit, read, text, zip};
@@ -68,10 +69,13 @@ fn no_other_encoding_passes_for_utf8_after_its_start() {
     let start = format!("{HEADING}{}", rows("Zoë"));
     // The first two cells together would be one character.
     let file = [start.as_bytes(), b"JOS\xc9;\xa9;1\n"].concat();
-    assert_refused(file, "line 4 is not in UTF-8");
+    assert_refused(file, phrase!("line 4 is not in UTF-8"));
 
     let html = edit(HTML, "AT0099990000000000000000000000001", "Zoë");
-    assert_refused([html.as_bytes(), b"M\xfcller"].concat(), "is not in UTF-8");
+    assert_refused(
+        [html.as_bytes(), b"M\xfcller"].concat(),
+        phrase!("is not in UTF-8"),
+    );
 }
 
 #[test]
@@ -81,11 +85,14 @@ fn utf16_needs_its_byte_order_mark() {
         let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(unit));
         assert_eq!(read(utf16(&format!("\u{feff}{table}")), "").meters(), ["Hélène"]);
         for unmarked in [&table, &text("gb-flat.xml"), &text("nem-96.csv")] {
-            assert_refused(utf16(unmarked), "without a byte order mark, save it as UTF-8");
+            assert_refused(
+                utf16(unmarked),
+                phrase!("without a byte order mark, save it as UTF-8"),
+            );
         }
 
         let archive = zip(&[("data.csv", table.as_bytes()), ("info.dat", &utf16("Hello"))]);
-        read(archive, "").assert_note("info.dat (not a meter file)");
+        read(archive, "").assert_note(phrase!("info.dat (not a meter file)"));
     }
 }
 

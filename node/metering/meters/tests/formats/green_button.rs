@@ -1,3 +1,5 @@
+use phrases::phrase;
+
 use super::{TEN, assert_refused, edit, file, read, text};
 
 const TWO: [(u64, i64); 2] = [(TEN, 250), (TEN + 1, 300)];
@@ -36,10 +38,13 @@ fn decimals_are_read_and_an_absent_value_is_a_gap() {
     assert!(matches!(flows[1], (_, 300 | 301)), "{flows:?}");
     assert_eq!((flows[0], flows[2], flows.len()), ((TEN, 250), (TEN + 3, 400), 3));
     assert_eq!(read(file("gb-fstart.xml"), "").flows(), [(TEN, 250)]);
-    assert_refused(edit(&text("gb-dec.xml"), "250.0", "n/a"), "value is not a number");
+    assert_refused(
+        edit(&text("gb-dec.xml"), "250.0", "n/a"),
+        phrase!("value is not a number"),
+    );
     assert_refused(
         edit(&text("gb-fstart.xml"), "1780308000.5", "0"),
-        "between 1980 and 2200",
+        phrase!("between 1980 and 2200"),
     );
     assert_refused(
         edit(&text("gb-dec.xml"), "Multiplier>0<", "Multiplier>k<"),
@@ -109,7 +114,7 @@ fn net_energy_includes_what_was_fed_in() {
 fn gas_is_not_electricity_and_takes_no_name() {
     let gas = read(file("gb-gasnouom.xml"), "");
     assert_eq!(gas.flows(), []);
-    gas.assert_note("not electricity");
+    gas.assert_note(phrase!("not electricity"));
     let both = read(file("gb-gasfirst.xml"), "meter = 'Anna'");
     assert_eq!((both.flows(), both.meters()), (TWO.to_vec(), vec!["Anna"]));
     let unknown = edit(&text("gb-gasnouom.xml"), "<kind>1</kind>", "<kind/>");
@@ -125,7 +130,7 @@ fn blocks_belong_to_the_meter_that_their_links_name() {
     let second = series(2, "uom=72 flowDirection=1", 900, &[300]).replace("UsagePoint/1", "UsagePoint/2");
     assert_eq!(read(feed(&[&first, &second]), "").meters(), ["home", "home-2"]);
     let same_link = series(1, "uom=72 flowDirection=19", 900, &[300]);
-    assert_refused(feed(&[&first, &same_link]), "exactly one ReadingType");
+    assert_refused(feed(&[&first, &same_link]), phrase!("exactly one ReadingType"));
 }
 
 #[test]
@@ -150,7 +155,7 @@ fn readings_without_a_time_follow_the_interval_length() {
 
 #[test]
 fn a_feed_that_is_not_closed_is_refused() {
-    assert_refused(file("gb-cut.xml"), "truncated");
+    assert_refused(file("gb-cut.xml"), phrase!("truncated"));
 }
 
 #[test]
@@ -203,7 +208,7 @@ fn a_local_clock_written_as_utc_is_asked_about() {
     let pacific = "time_zone = 'America/Los_Angeles'";
     // The clocks go back in this night.
     let local = american(0, &[(0, 400), (1, 800), (1, 200), (2, 600)]);
-    assert_refused(&local, "its times may be local");
+    assert_refused(&local, phrase!("its times may be local"));
     assert_eq!(hours(&local, pacific), [(7, 400), (8, 800), (9, 200), (10, 600)]);
     assert_eq!(hours(&american(0, &[(0, 400)]), "time_zone = 'UTC'"), [(0, 400)]);
     // A feed with an offset, or one that begins at local midnight, is in UTC.

@@ -1,3 +1,5 @@
+use phrases::phrase;
+
 use super::{TEN, assert_refused, edit, file, read, text};
 
 const TWO: [(u64, i64); 2] = [(TEN, 250), (TEN + 1, 300)];
@@ -32,7 +34,7 @@ fn energy(code: &str) -> String {
 fn a_total_beside_its_tariffs_counts_once_in_any_order() {
     let case = read(file("ms-tariffs.edi"), "");
     assert_eq!(case.flows(), [(TEN, 275), (TEN + 1, 275)]);
-    case.assert_note("1-1:1.9.1, 1-1:1.9.2 (counted in 1-1:1.9.0)");
+    case.assert_note(phrase!("1-1:1.9.1, 1-1:1.9.2 (counted in 1-1:1.9.0)"));
     let high = register("1-1:1.29.1", &["220:0.2", "220:0.3"]);
     let low = register("1-1:1.29.2", &["220:0.05", "220:0"]);
     assert_eq!(read(message(&format!("{high}{low}")), "").sum(), 550);
@@ -65,7 +67,7 @@ fn other_forms_of_the_same_energy_count_once() {
 fn a_later_message_corrects_an_earlier_one() {
     let first = message(&register("1-1:1.29.0", &["67:0.9", "67:0.9"]));
     let second = message(&energy("1-1:1.29.0"));
-    assert_refused(format!("{first}{second}"), "another value");
+    assert_refused(format!("{first}{second}"), phrase!("another value"));
     let second = edit(&second, "137:20260602", "137:20260603");
     assert_eq!(read(format!("{second}{first}"), "").flows(), TWO);
 }
@@ -83,7 +85,10 @@ fn either_decimal_mark_is_one_and_none_groups_thousands() {
     }
     let point = edit(&message(&energy("1-1:1.29.0")), "UNA:+.", "\u{feff}UNA:+,");
     assert_eq!(read(point, "").flows(), TWO);
-    assert_refused(message(&register("1-1:1.29.0", &["220:1.234,5"])), "not a number");
+    assert_refused(
+        message(&register("1-1:1.29.0", &["220:1.234,5"])),
+        phrase!("not a number"),
+    );
 }
 
 #[test]
@@ -99,7 +104,7 @@ fn wrapped_lines_and_other_separators_are_read() {
 fn unusable_and_missing_values_are_gaps() {
     let case = read(file("ms-q20.edi"), "");
     assert_eq!(case.flows(), []);
-    case.assert_note("unusable");
+    case.assert_note(phrase!("unusable"));
     let mixed = read(
         message(&register("1-1:1.29.0", &["Z30:0", "67:0.3", "220", "220:0"])),
         "",
@@ -122,19 +127,22 @@ fn units_are_those_of_edifact() {
     let power = read(message(&register("1-1:1.5.0", &["220:1"])), "");
     assert_eq!(power.flows(), [(TEN, 250)]);
     power.assert_note("--unit kWh");
-    assert_refused(message(&register("1-1:1.29.0", &["220:1:XYZ"])), "unknown unit");
+    assert_refused(
+        message(&register("1-1:1.29.0", &["220:1:XYZ"])),
+        phrase!("unknown unit"),
+    );
 }
 
 #[test]
 fn a_test_interchange_is_refused() {
-    assert_refused(file("ms-test.edi"), "test interchange");
+    assert_refused(file("ms-test.edi"), phrase!("test interchange"));
 }
 
 #[test]
 fn values_of_a_balancing_group_belong_to_no_meter() {
     let case = read(file("ms-loc237.edi"), "");
     assert_eq!(case.flows(), TWO);
-    case.assert_note("LOC+237 11XBALANCE-----X");
+    case.assert_note(phrase!("LOC+237 11XBALANCE-----X"));
     let in_area = format!("LOC+107+AREA'{}", energy("1-1:1.29.0"));
     assert_eq!(read(message(&in_area), "").flows(), TWO);
 }
@@ -143,7 +151,9 @@ fn values_of_a_balancing_group_belong_to_no_meter() {
 fn times_without_an_offset_are_utc_unless_a_zone_is_given() {
     let utc = read(file("ms-203.edi"), "");
     assert_eq!((utc.flows(), &*utc.summary.zone), (TWO.to_vec(), "UTC"));
-    utc.assert_note("times without an offset are UTC, with 0.550 kWh at stake (otherwise use --time-zone)");
+    utc.assert_note(phrase!(
+        "times without an offset are UTC, with 0.550 kWh at stake (otherwise use --time-zone)"
+    ));
     let berlin = "time_zone = 'Europe/Berlin'";
     assert_eq!(
         read(file("ms-203.edi"), berlin).flows(),
@@ -186,7 +196,10 @@ fn swiss_messages_have_a_start_and_a_step() {
     assert_eq!(read(file("ms-loc87.edi"), "meter = 'Anna'").meters().len(), 2);
     let with_gap = edit(&text("ms-672.edi"), "46:0.250", "20:0");
     assert_eq!(read(with_gap, "").flows(), [(TEN - 3, 300)]);
-    assert_refused(edit(&text("ms-672.edi"), "QTY+46:0.250:KWH'", ""), "UNT counts");
+    assert_refused(
+        edit(&text("ms-672.edi"), "QTY+46:0.250:KWH'", ""),
+        phrase!("UNT counts"),
+    );
 }
 
 #[test]
@@ -199,7 +212,7 @@ fn counters_give_their_differences() {
     );
     let single = read(message(&(register("1-1:1.8.0", &[]) + &at("1000", "1000"))), "");
     assert_eq!(single.flows(), []);
-    single.assert_note("two readings");
+    single.assert_note(phrase!("two readings"));
     let falling = message(&register("1-1:1.8.0", &["220:0.3", "220:0.25"]));
     assert_refused(&falling, "--counter=false");
     assert_eq!(read(falling, "counter = false").sum(), 550);
@@ -217,7 +230,10 @@ fn an_unknown_register_is_a_question() {
 fn a_message_without_its_trailers_is_truncated() {
     let whole = message(&energy("1-1:1.29.0"));
     for end in ["UNZ", "UNT", "300'"] {
-        assert_refused(&whole[..whole.find(end).expect("it is there")], "truncated");
+        assert_refused(
+            &whole[..whole.find(end).expect("it is there")],
+            phrase!("truncated"),
+        );
     }
 }
 

@@ -1,5 +1,7 @@
 //! Swiss SDAT and the Austrian `ConsumptionRecord`.
 
+use phrases::phrase;
+
 use super::{TEN, assert_refused, edit, file, read, text};
 
 const FIRST: u64 = 1_931_804;
@@ -39,7 +41,7 @@ fn sdat_counts_positions_from_the_start_of_its_interval() {
     );
     assert_refused(
         edit(&sdat, "Sequence>8<", "Sequence>9<"),
-        "not within the Interval",
+        phrase!("not within the Interval"),
     );
     assert_refused(edit(&sdat, "KWH", "XYZ"), "MeasureUnit");
     let exchange = edit(&sdat, "ConsumptionMetering", "ExchangeMetering");
@@ -118,6 +120,6 @@ fn gas_placeholders_and_test_records_are_not_booked() {
     let provisional = edit(&edit(&plain, "L2", "L3"), ">0.3<", ">0.0<");
     assert_eq!(read(provisional, "").flows(), [(TEN, 250)]);
     assert_eq!(read(edit(&plain, "Sector>01", "Sector>02"), "").flows(), []);
-    assert_refused(edit(&plain, "PROD", "SIMU"), "test message");
+    assert_refused(edit(&plain, "PROD", "SIMU"), phrase!("test message"));
     assert_refused(edit(&plain, "12:00:00+02:00", "12:00:00"), "offset");
 }

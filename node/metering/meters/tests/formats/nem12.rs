@@ -1,3 +1,5 @@
+use phrases::phrase;
+
 use super::{assert_refused, edit, file, read};
 
 /// 1 June 2026, 00:00 in UTC+10.
@@ -17,12 +19,12 @@ pub(super) fn nem12(body: &str) -> String {
 fn a_day_has_as_many_values_as_its_interval_needs() {
     assert_refused(
         file("nem-96.csv"),
-        "96 values, but intervals of 30 minutes need 48",
+        phrase!("96 values, but intervals of 30 minutes need 48"),
     );
     let day = nem12(&stream("E1", "0.5", "A,,,20260602000000,"));
-    assert_refused(edit(&day, "kWh,30", "kWh,15"), "48 values");
-    assert_refused(edit(&day, "0.5,A", "A"), "47 values");
-    assert_refused(edit(&day, "A,,,20260602000000,", "0.5"), "49 values");
+    assert_refused(edit(&day, "kWh,30", "kWh,15"), phrase!("48 values"));
+    assert_refused(edit(&day, "0.5,A", "A"), phrase!("47 values"));
+    assert_refused(edit(&day, "A,,,20260602000000,", "0.5"), phrase!("49 values"));
     assert_eq!(read(edit(&day, "A,,,20260602000000,", ""), "").sum(), 24_000);
 }
 
@@ -51,8 +53,14 @@ fn every_suffix_is_taken_or_listed() {
     assert_eq!(sum(&[("B1", "0.1"), ("N1", "0.4")]), (400, vec!["B1".to_owned()]));
     let reactive = edit(&stream("Q1", "9", "A"), "kWh", "kVArh");
     read(nem12(&reactive), "").assert_note("Q1 (kVArh");
-    assert_refused(nem12(&stream("11", "0.5", "A")), "could be drawn or fed in");
-    assert_refused(nem12(&edit(&stream("E1", "0.5", "A"), "kWh", "")), "the unit is");
+    assert_refused(
+        nem12(&stream("11", "0.5", "A")),
+        phrase!("could be drawn or fed in"),
+    );
+    assert_refused(
+        nem12(&edit(&stream("E1", "0.5", "A"), "kWh", "")),
+        phrase!("the unit is"),
+    );
 }
 
 #[test]
@@ -65,23 +73,29 @@ fn null_is_a_gap_and_substitutes_are_estimates() {
     let day = read(nem12(&varied), "");
     assert_eq!((day.flows()[0], day.values.len()), ((MIDNIGHT + 4, 250), 92));
     assert_eq!(day.summary.estimated, 2);
-    assert_refused(nem12(&edit(&varied, "48,48", "48,96")), "400 record");
+    assert_refused(nem12(&edit(&varied, "48,48", "48,96")), phrase!("400 record"));
 }
 
 #[test]
 fn the_latest_version_of_a_day_is_taken() {
     let versions = stream("E1", "0.5", "A,,,20260603000000,") + &stream("E1", "0.9", "E52,,,20260602000000,");
     assert_eq!(read(nem12(&versions), "").sum(), 24_000);
-    assert_refused(nem12(&edit(&versions, "20260603", "20260602")), "another value");
+    assert_refused(
+        nem12(&edit(&versions, "20260603", "20260602")),
+        phrase!("another value"),
+    );
 }
 
 #[test]
 fn a_truncated_file_is_refused() {
-    assert_refused(file("nem-cut.csv"), "truncated");
-    assert_refused(edit(&nem12(&stream("E1", "0.5", "A")), "900\n", ""), "truncated");
+    assert_refused(file("nem-cut.csv"), phrase!("truncated"));
+    assert_refused(
+        edit(&nem12(&stream("E1", "0.5", "A")), "900\n", ""),
+        phrase!("truncated"),
+    );
     let extract = stream("E1", "0.5", "A");
     assert_eq!(read(&extract, "").sum(), 24_000);
-    assert_refused(&extract[..extract.len() - 4], "truncated");
+    assert_refused(&extract[..extract.len() - 4], phrase!("truncated"));
 }
 
 #[test]
@@ -104,7 +118,10 @@ fn a_file_saved_by_a_spreadsheet_is_read() {
         .flat_map(u16::to_le_bytes)
         .collect();
     assert_eq!(read(utf16, "").sum(), 24_000);
-    assert_refused("100,NEM13,202606020000,MDP,RET\n900\n", "ask for the NEM12 file");
+    assert_refused(
+        "100,NEM13,202606020000,MDP,RET\n900\n",
+        phrase!("ask for the NEM12 file"),
+    );
 }
 
 #[test]
@@ -112,7 +129,10 @@ fn a_new_device_does_not_revise_the_old_ones_half_of_the_day() {
     let old = stream("E1", "0.5", "V,,,20260602000000,\n400,1,24,A,,\n400,25,48,N,,");
     let new = stream("E1", "0.1", "V,,,20260603000000,\n400,1,24,N,,\n400,25,48,A,,").replace("SER1", "SER2");
     assert_eq!(read(nem12(&format!("{old}{new}")), "").sum(), 24 * 600);
-    assert_refused(nem12(&(old + &edit(&new, "24,N", "24,F14"))), "another value");
+    assert_refused(
+        nem12(&(old + &edit(&new, "24,N", "24,F14"))),
+        phrase!("another value"),
+    );
 }
 
 #[test]

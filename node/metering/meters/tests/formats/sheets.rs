@@ -1,5 +1,7 @@
 use std::io::Write as _;
 
+use phrases::phrase;
+
 use super::{JUNE, assert_refused, edit, file, read, zip};
 
 pub(super) const TWO: [(u64, i64); 2] = [(JUNE, 1_234), (JUNE + 1, 250)];
@@ -140,13 +142,13 @@ fn shared_strings_that_end_within_a_header_are_refused() {
     let stream = [begin(5), strings, record(0x000a, &[])].concat();
     assert_refused(
         compound_file("Workbook", &stream),
-        "the spreadsheet cannot be read",
+        phrase!("the spreadsheet cannot be read"),
     );
 }
 
 #[test]
 fn an_encrypted_workbook_is_refused() {
-    assert_refused(compound_file("EncryptedPackage", b"secret"), "encrypted");
+    assert_refused(compound_file("EncryptedPackage", b"secret"), phrase!("encrypted"));
 }
 
 #[test]
@@ -179,5 +181,5 @@ fn an_html_table_is_read_like_a_sheet() {
         (table.flows(), table.meters()),
         (TWO.to_vec(), vec!["AT0099990000000000000000000000001"])
     );
-    assert_refused(edit(HTML, "5</TABLE>", ""), "truncated");
+    assert_refused(edit(HTML, "5</TABLE>", ""), phrase!("truncated"));
 }

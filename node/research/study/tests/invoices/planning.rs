@@ -5,6 +5,7 @@ use community::{ALWAYS, Meter, Quantities, Series, SeriesSet, Share, Stored as _
 use ledger::model::contract::Change;
 use ledger::{Action, Epoch};
 use loggen::cluster::Cluster;
+use phrases::{Says as _, phrase};
 use study::Operation;
 use test_size::quick_or_full;
 
@@ -251,7 +252,7 @@ fn only_a_change_of_a_billed_month_needs_the_admins() {
     );
     case.terms.currency = "CHF".to_owned();
     let refusal = case.try_plan().expect_err("another currency").to_string();
-    assert!(refusal.contains("billed in EUR"), "{refusal}");
+    assert!(refusal.says(phrase!("billed in EUR")), "{refusal}");
 }
 
 #[test]

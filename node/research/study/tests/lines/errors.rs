@@ -1,5 +1,6 @@
 //! Invalid lines, and the terms that lines rule out. Each error names its line in the file.
 
+use phrases::phrase;
 use study::{Operation, Source};
 
 use super::{ISLAND, SHARING, TARIFF};
@@ -17,30 +18,30 @@ fn refused(terms: &str, words: &str) {
     folder::refused(
         &text,
         &[("m.csv", &values)],
-        &[&format!(": line {line}: "), words],
+        &[phrase!(": line {line}: ", line), words],
     );
 }
 
 #[test]
 fn lines_must_form_one_tree() {
     for (terms, words) in [
-        ("[[line]]\nname = 'other' #!", "only one can be the root"),
+        ("[[line]]\nname = 'other' #!", phrase!("only one can be the root")),
         (
             "[[line]]\nname = 'root' #!\nparent = 'root'",
-            "names must be unique",
+            phrase!("names must be unique"),
         ),
         (
             "[[line]]\nname = 'a'\nparent = 'rot' #!",
-            "unknown parent \"rot\"; expected one of root",
+            phrase!("unknown parent \"rot\"; expected one of root"),
         ),
-        ("[[line]]\nname = 'a'\nparent = 'a' #!", "a cycle (a)"),
+        ("[[line]]\nname = 'a'\nparent = 'a' #!", phrase!("a cycle (a)")),
         (
             "[[line]]\nname = 'tail'\nparent = 'a'\n[[line]]\nname = 'a'\nparent = 'b' #!\n[[line]]\nname = 'b'\nparent = 'a'",
-            "a cycle (a, b)",
+            phrase!("a cycle (a, b)"),
         ),
         (
             "[[line]]\nname = 'a'\nparent = 'root'\nbatteries_first = true #!",
-            "only the root",
+            phrase!("only the root"),
         ),
         (
             "[[variant]]\nname = 'v'\nline = [{ name = 'root', parent = 'root' }] #!",
@@ -48,7 +49,7 @@ fn lines_must_form_one_tree() {
         ),
         (
             "[[variant]]\nname = 'v'\nline = [{ name = 'rot', import = '1 kW' }] #!",
-            "only one can be the root",
+            phrase!("only one can be the root"),
         ),
     ] {
         refused(&format!("{ISLAND}{terms}"), words);
@@ -60,35 +61,35 @@ fn a_member_is_known_and_on_one_line() {
     let lane = "[[line]]\nname = 'lane'\nparent = 'root'\n";
     refused(
         &format!("{ISLAND}members = [\n'A',\n'Z', #!\n]"),
-        "no member matches \"Z\"",
+        phrase!("no member matches \"Z\""),
     );
     refused(
         &format!("{ISLAND}members = ['B']\n{lane}members = ['B'] #!"),
-        "\"B\" is already on \"root\"",
+        phrase!("\"B\" is already on \"root\""),
     );
     refused(
         &format!("{ISLAND}members = ['B']\n{lane}members = ['*'] #!"),
-        "\"B\" is already on \"root\"",
+        phrase!("\"B\" is already on \"root\""),
     );
 }
 
 #[test]
 fn a_limit_is_a_power() {
     for limit in ["'5 kWh'", "5", "'5'", "'-1 kW'", "true", "'5 kVA'"] {
-        let words = "expected a power such as \"5 kW\"";
+        let words = phrase!("expected a power such as \"5 kW\"");
         refused(&format!("[[line]]\nname = 'root'\nexport = {limit} #!"), words);
     }
     refused(
         &format!("{ISLAND}[sweep]\n'line.root.import' = ['2 kWh'] #!"),
-        "expected a power",
+        phrase!("expected a power"),
     );
     refused(
         "[[line]]\nname = 'root'\nimport = '1,500 W' #!",
-        "could be thousands",
+        phrase!("could be thousands"),
     );
     refused(
         "[[line]]\nname = 'root'\nlimit = '1 kW' #!",
-        "unknown field `limit`",
+        phrase!("unknown field `limit`"),
     );
 }
 
@@ -96,12 +97,18 @@ fn a_limit_is_a_power() {
 fn fairness_and_firm_agreements_without_imports_are_refused() {
     refused(
         &format!("{ISLAND}{SHARING}[fairness] #!\nshapley = 'exact'"),
-        "Shapley values can't account for lines",
+        phrase!("Shapley values can't account for lines"),
     );
     let firm = "[[ppa]]\nseller = 'A'\nbuyer = 'B'\nprice = '9 ct'\nat_most = '1 Wh'\ndelivery = 'firm'";
-    refused(&format!("{ISLAND}{firm} #!"), "the line \"root\" can't import");
+    refused(
+        &format!("{ISLAND}{firm} #!"),
+        phrase!("the line \"root\" can't import"),
+    );
     let variant = "[[variant]] #!\nname = 'v'\nline = [{ name = 'root', import = '0 W' }]";
-    refused(&format!("{firm}\n{variant}"), "v: the firm agreement of A with B");
+    refused(
+        &format!("{firm}\n{variant}"),
+        phrase!("v: the firm agreement of A with B"),
+    );
 }
 
 #[test]

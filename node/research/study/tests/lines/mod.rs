@@ -7,6 +7,7 @@ mod laws;
 mod plans;
 
 use loggen::Rng;
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 use study::Study;
 use test_size::quick_or_full;
@@ -108,9 +109,9 @@ fn darkness_is_neither_self_sufficiency_nor_a_silent_saving_and_emits_nothing() 
         of(&study, 1, "variants", "self_sufficiency")
     );
     assert!(of(&study, 2, "variants", "saving") < of(&study, 1, "variants", "saving"));
-    assert!(
-        warnings(&study).contains("as agreed, generator: `saving` compares bills with different unserved")
-    );
+    assert!(warnings(&study).says(phrase!(
+        "as agreed, generator: `saving` compares bills with different unserved"
+    )));
     let folder = tempfile::tempdir().expect("a folder");
     study.write(folder.path()).expect("written");
     let page = std::fs::read_to_string(folder.path().join("report.html")).expect("the report");
@@ -140,7 +141,7 @@ fn darkness_is_neither_self_sufficiency_nor_a_silent_saving_and_emits_nothing() 
 fn the_same_unserved_energy_needs_no_warning() {
     assert_eq!(warnings(&run(&VILLAGE, &format!("{ISLAND}{SHARING}"))), "");
     let without_lines = run(&VILLAGE, &battery("store", "control = 'own-use'\nshared = true"));
-    assert!(warnings(&without_lines).contains("`shared` has no effect"));
+    assert!(warnings(&without_lines).says(phrase!("`shared` has no effect")));
 }
 
 #[test]
@@ -232,7 +233,7 @@ fn a_schedule_is_followed_as_far_as_possible_with_a_warning_and_no_gap() {
     );
     assert_eq!(of(&study, 1, "quarters", "charged_wh"), [250.0, 0.0]);
     assert_eq!(of(&study, 1, "quarters", "discharged_wh"), [0.0, 250.0]);
-    assert!(warnings(&study).contains("depart from their schedules by 1500 Wh"));
+    assert!(warnings(&study).says(phrase!("depart from their schedules by 1500 Wh")));
     let frames = study.assess().expect("assessed").frames().expect("frames");
     assert!(frames[0].columns.iter().all(|(name, _)| *name != "battery_gap"));
     assert!(frames.iter().any(|frame| frame.name == "line_quarters"));

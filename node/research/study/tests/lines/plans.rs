@@ -1,5 +1,7 @@
 //! Planned batteries behind lines.
 
+use phrases::{Says as _, phrase};
+
 use super::{SHARING, TARIFF, battery, of, run, warnings};
 use crate::certified::{self, FIRST};
 use crate::folder::{column, community, meters};
@@ -79,7 +81,7 @@ fn community_prepares_for_the_roots_whole_flow_although_darkness_is_cheaper() {
         );
         assert!(!warnings(&study).contains("depart"), "{trading}");
     }
-    assert!(warnings(&run(&EVENING, &format!("{GENERATOR}{store}"))).contains("nobody trades"));
+    assert!(warnings(&run(&EVENING, &format!("{GENERATOR}{store}"))).says(phrase!("nobody trades")));
 }
 
 #[test]

@@ -223,6 +223,7 @@ fn most_linked(links: &[(NodeId, NodeId)]) -> Option<NodeId> {
 #[cfg(test)]
 mod tests {
     use ledger::Digest;
+    use phrases::{Only, phrase};
     use serde_json::{Value, json};
 
     use super::*;
@@ -267,9 +268,9 @@ mod tests {
     fn the_links_of_a_node_that_the_page_cut_off_are_one_problem() {
         assert_eq!(
             texts(&injected(&json!({}), &json!([[1, 2], [2, 1], [2, 3], [3, 2]]))),
-            [
+            [Only(phrase!(
                 "Node 2 has injected faults on its links with nodes 1 and 3: to end them, run `gridseal break mend 2`."
-            ]
+            ))]
         );
     }
 

@@ -147,6 +147,7 @@ fn elections(statuses: &[&Status], has_recent_faults: bool) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, Says as _, phrase};
     use serde_json::json;
 
     use super::*;
@@ -169,7 +170,7 @@ mod tests {
             "2: 31 ms, 4: down, 5: down"
         );
         assert!(
-            matches!(&problems(&[&status], &Causes::default())[..], [only] if only.text.starts_with("Node 1 can't reach node 4, a voter (x): start"))
+            matches!(&problems(&[&status], &Causes::default())[..], [only] if only.text.says_first(phrase!("Node 1 can't reach node 4, a voter (x): start")))
         );
         assert!(
             problems(
@@ -177,11 +178,11 @@ mod tests {
                 &Causes::default()
             )[0]
             .text
-            .contains("both run")
+            .says(phrase!("both run"))
         );
         assert_eq!(
             notes(&[&status], &Causes::default()),
-            ["node 1 can't reach node 5, a learner (y)"]
+            [Only(phrase!("node 1 can't reach node 5, a learner (y)"))]
         );
     }
 
@@ -196,7 +197,10 @@ mod tests {
 
         causes.dial_outs.insert(1);
         assert!(problems(&[&status], &causes).is_empty() && notes(&[&status], &causes).is_empty());
-        assert_eq!(round_trips(&status, &causes), "2: 31 ms, 4: no link, 5: no link");
+        assert_eq!(
+            round_trips(&status, &causes),
+            Only(phrase!("2: 31 ms, 4: no link, 5: no link"))
+        );
     }
 
     #[test]
@@ -211,15 +215,15 @@ mod tests {
         assert!(
             problems(&all, &causes)[0]
                 .text
-                .contains("check that it can connect to node 1")
+                .says(phrase!("check that it can connect to node 1"))
         );
         assert!(
             apart_from_leader(&other, &all, &causes)
-                .is_some_and(|why| why.ends_with("node 4 only dials out"))
+                .is_some_and(|why| why.says_last(phrase!("node 4 only dials out")))
         );
 
         causes.dial_outs.insert(1);
-        assert!(apart_from_leader(&other, &all, &causes).is_some_and(|why| why.contains("handed over")));
+        assert!(apart_from_leader(&other, &all, &causes).is_some_and(|why| why.says(phrase!("handed over"))));
         assert_eq!(apart_from_leader(&leader, &all, &causes), None);
     }
 
@@ -228,7 +232,9 @@ mod tests {
         let note = |round_trip| elections(&[&status(3, round_trip)], true).expect("a note");
         assert_eq!(
             note(1),
-            "3 election(s) in the last ten minutes, in which faults were injected"
+            Only(phrase!(
+                "3 election(s) in the last ten minutes, in which faults were injected"
+            ))
         );
         assert_eq!(note(290), note(1));
     }
@@ -236,7 +242,7 @@ mod tests {
     #[test]
     fn many_elections_or_long_round_trips_suggest_longer_timeouts() {
         let note = |count, round_trip| elections(&[&status(count, round_trip)], false).expect("a note");
-        assert_eq!(note(1, 1), "1 election(s) in the last ten minutes");
+        assert_eq!(note(1, 1), Only(phrase!("1 election(s) in the last ten minutes")));
         assert!(note(3, 1).contains("heartbeat_ms = 200, election_min_ms = 600, election_max_ms = 800"));
         assert!(note(0, 290).contains("heartbeat_ms = 800, election_min_ms = 2400, election_max_ms = 3200"));
     }
@@ -244,8 +250,8 @@ mod tests {
     #[test]
     fn restarts_are_offered_as_a_cause_of_elections_but_not_of_long_round_trips() {
         let note = |count, round_trip| elections(&[&status(count, round_trip)], false).expect("a note");
-        assert!(note(3, 99).contains("Unless restarts explain that, set"));
-        assert!(note(0, 100).contains("If the round trips stay that long, set"));
-        assert!(note(3, 100).contains("If the round trips stay that long, set"));
+        assert!(note(3, 99).says(phrase!("Unless restarts explain that, set")));
+        assert!(note(0, 100).says(phrase!("If the round trips stay that long, set")));
+        assert!(note(3, 100).says(phrase!("If the round trips stay that long, set")));
     }
 }

@@ -391,6 +391,7 @@ pub fn span(ms: i64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, Says as _, phrase};
     use serde_json::{Value, json};
 
     use super::*;
@@ -429,7 +430,7 @@ mod tests {
     fn an_overdue_epoch_is_reported_also_if_the_leader_is_not_set_to_seal() {
         let mut statuses = healthy();
         statuses[1]["overdue_epoch"] = json!(7);
-        assert!(texts(&statuses, &[]).starts_with("Node 2 reports that epoch 7 is overdue"));
+        assert!(texts(&statuses, &[]).says_first(phrase!("Node 2 reports that epoch 7 is overdue")));
     }
 
     #[test]
@@ -438,10 +439,10 @@ mod tests {
         statuses[2]["unknown_keys"] = json!([{"node": 1, "key": "k1"}]);
         assert_eq!(texts(&statuses, &[]), "");
         statuses[0]["members"][2]["unreachable"] = json!("refused");
-        assert!(texts(&statuses, &[]).contains("add public_key = \"k1\""));
+        assert!(texts(&statuses, &[]).says(phrase!("add public_key = \"k1\"")));
         assert_eq!(texts(&statuses, &[3]), texts(&statuses, &[]));
         statuses[2]["unknown_keys"][0]["key"] = json!("other");
-        assert!(texts(&statuses, &[]).contains("neither registered nor pinned"));
+        assert!(texts(&statuses, &[]).says(phrase!("neither registered nor pinned")));
     }
 
     #[test]
@@ -449,10 +450,9 @@ mod tests {
         let new = |node: u64| json!({"node": node, "leader": null, "applied": 0, "committed": 0, "voters": [], "members": [], "missing": ["a leader"]});
         let mut statuses = [new(1), new(3)];
         statuses[0]["unknown_keys"] = json!([{"node": 3, "key": "wrong"}]);
-        assert!(
-            texts(&statuses, &[])
-                .starts_with("Node 1 refuses the key wrong of node 3, which is not the one in its genesis")
-        );
+        assert!(texts(&statuses, &[]).says_first(phrase!(
+            "Node 1 refuses the key wrong of node 3, which is not the one in its genesis"
+        )));
         let parsed = parsed(&statuses);
         assert!(
             parsed
@@ -471,7 +471,7 @@ mod tests {
         }
         let found = texts(&statuses, &[3]);
         assert!(
-            found.starts_with("Node 3 signs with a key that isn't the registered one")
+            found.says_first(phrase!("Node 3 signs with a key that isn't the registered one"))
                 && !found.contains("network"),
             "{found}"
         );
@@ -485,7 +485,7 @@ mod tests {
         let mut statuses = healthy();
         statuses[2]["disk_wait_ms"] = json!(7_500);
         statuses[2]["disk_hung"] = json!(true);
-        assert!(texts(&statuses, &[]).starts_with("Node 3 has waited 7.5 s for its disk"));
+        assert!(texts(&statuses, &[]).says_first(phrase!("Node 3 has waited 7.5 s for its disk")));
         assert_eq!(texts(&statuses, &[3]), texts(&statuses, &[]));
     }
 
@@ -513,16 +513,18 @@ mod tests {
         statuses[1]["time"]["skew_ms"] = json!(-3 * 86_400_000);
         assert_eq!(
             time(&Vec::from_iter(&parsed(&statuses))).expect("it is known"),
-            "The ledger's time is 19.0 s behind the majority's clocks. Clock skew: node 1 +0.0 s, node 2 -3.0 days, node 3 +0.0 s."
+            Only(phrase!(
+                "The ledger's time is 19.0 s behind the majority's clocks. Clock skew: node 1 +0.0 s, node 2 -3.0 days, node 3 +0.0 s."
+            ))
         );
-        assert!(texts(&statuses, &[]).starts_with("Node 2 has a clock that is 3.0 days behind"));
+        assert!(texts(&statuses, &[]).says_first(phrase!("Node 2 has a clock that is 3.0 days behind")));
         for (lag_ms, part) in [
-            (7_200_000, "2.0 h behind"),
-            (7_200_000, "the leader reaches this node"),
-            (-61_000, "stands still"),
+            (7_200_000, phrase!("2.0 h behind")),
+            (7_200_000, phrase!("the leader reaches this node")),
+            (-61_000, phrase!("stands still")),
         ] {
             statuses[0]["time"] = json!({"lag_ms": lag_ms, "skew_ms": null, "jump_blocked_by": []});
-            assert!(texts(&statuses, &[]).contains(part), "{part}");
+            assert!(texts(&statuses, &[]).says(part), "{part}");
         }
     }
 
@@ -530,10 +532,12 @@ mod tests {
     fn a_stuck_nodes_remedy_depends_on_the_cause_and_has_no_control_characters() {
         let mut statuses = healthy();
         statuses[2]["applied"] = json!(4);
-        assert!(texts(&statuses, &[3]).starts_with("Node 3 is stuck at entry 4 of 9: it has entries"));
+        assert!(
+            texts(&statuses, &[3]).says_first(phrase!("Node 3 is stuck at entry 4 of 9: it has entries"))
+        );
         statuses[2]["committed"] = json!(4);
-        assert!(texts(&statuses, &[3]).contains("no entries arrive"));
+        assert!(texts(&statuses, &[3]).says(phrase!("no entries arrive")));
         statuses[0]["members"][2]["unreachable"] = json!("refused\u{1b}[2J");
-        assert!(texts(&statuses, &[3]).contains("the leader reports \"refused [2J\""));
+        assert!(texts(&statuses, &[3]).says(phrase!("the leader reports \"refused [2J\"")));
     }
 }

@@ -83,6 +83,7 @@ impl Blocker {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
     use serde_json::json;
 
     use super::*;
@@ -131,7 +132,7 @@ mod tests {
     #[test]
     fn only_a_copy_may_skip_the_recovery() {
         let text = |kinds| blockers_of(kinds)[0].problem().text;
-        assert!(text("cdd").contains("stopped for good, delete the directory node-1/disk/copy"));
+        assert!(text("cdd").says(phrase!("stopped for good, delete the directory node-1/disk/copy")));
         assert!(text("ldd").contains("gridseal recover") && !text("ldd").contains("delete"));
     }
 }

@@ -135,6 +135,7 @@ impl Stalemate {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
     use serde_json::{Value, json};
 
     use super::*;
@@ -210,11 +211,11 @@ mod tests {
     #[test]
     fn the_recovery_starts_from_the_home_with_the_newest_term_and_then_index() {
         let text = advice("d2.9 r2.5 d3.7 d3.6");
-        assert!(text.starts_with("Node 2 can't be elected"), "{text}");
+        assert!(text.says_first(phrase!("Node 2 can't be elected")), "{text}");
         assert!(
-            text.ends_with(
-                ": stop all nodes, run `gridseal backup DIR --allow-stale` on the host of node 3, copy DIR to the host of node 2, \
-                 and run `gridseal recover --from DIR` there."
+            text.says_last(
+                phrase!(": stop all nodes, run `gridseal backup DIR --allow-stale` on the host of node 3, copy DIR to the host of node 2, \
+                 and run `gridseal recover --from DIR` there.")
             ),
             "{text}"
         );
@@ -222,8 +223,12 @@ mod tests {
 
     #[test]
     fn missing_nodes_are_started_before_any_recovery() {
-        assert!(advice("r- r2.5 d2.6 d2.6").contains(": start node 1. Only if that is impossible, stop"));
-        assert!(advice("r- r2.5 d2.6 d2.6 d-").contains(": start node 1. Only"));
-        assert!(advice("r0.0 d1.9 d- d-").contains("no status of nodes 3 and 4. If that brings no leader"));
+        assert!(
+            advice("r- r2.5 d2.6 d2.6").says(phrase!(": start node 1. Only if that is impossible, stop"))
+        );
+        assert!(advice("r- r2.5 d2.6 d2.6 d-").says(phrase!(": start node 1. Only")));
+        assert!(
+            advice("r0.0 d1.9 d- d-").says(phrase!("no status of nodes 3 and 4. If that brings no leader"))
+        );
     }
 }

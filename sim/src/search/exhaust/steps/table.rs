@@ -350,6 +350,8 @@ impl Table<'_> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
+
     use super::Stage::{Certified, Sealed, SignaturesStored, Signed, Stored};
     use super::*;
 
@@ -358,11 +360,11 @@ mod tests {
         for (done, word) in [
             (&[][..], "nothing"),
             (&[Stored, Sealed], "sealed"),
-            (&[Sealed], "sealed, not on disk"),
+            (&[Sealed], phrase!("sealed, not on disk")),
             (&[Stored, Signed, SignaturesStored], "signed +"),
             (&[Stored, SignaturesStored, Certified], "certified"),
         ] {
-            assert_eq!(describe(&done.iter().copied().collect()), word);
+            assert_eq!(describe(&done.iter().copied().collect()), Only(word));
         }
     }
 }

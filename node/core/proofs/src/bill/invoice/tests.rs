@@ -1,4 +1,5 @@
 use community::Day;
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::*;
@@ -36,15 +37,21 @@ fn invoice() -> Invoice {
 fn an_invoice_explains_each_amount_and_gap() {
     let text = text(&invoice()).split_whitespace().collect::<Vec<_>>().join(" ");
     for part in [
-        "Invoice 2026-11-0001 Period: 9 to 10 November 2026",
-        "from the community 30.000 on average 0.1234 per kWh 8.1 % 3.70 Electricity sold to ben 10.000 0.10 per kWh 0 % -1.00",
-        "Membership fee for the period 3.00 per month 8.1 % 0.20 VAT of 8.1 % on 3.90 0.32",
-        "September 2026, 2.000 kWh less bought, including -0.02 VAT -0.27 Rounding -0.01 Total 2.94 You pay 2.94 CHF.",
-        "Community 30.000 10.000 Grid 10.000 0.000 Total 40.000 10.000 The community cost you 0.05 CHF more",
-        "meter pump are missing and count as zero: 10 November 2026 (96 quarter-hours)",
-        "other members' meters are estimated",
+        phrase!("Invoice 2026-11-0001 Period: 9 to 10 November 2026"),
+        phrase!(
+            "from the community 30.000 on average 0.1234 per kWh 8.1 % 3.70 Electricity sold to ben 10.000 0.10 per kWh 0 % -1.00"
+        ),
+        phrase!("Membership fee for the period 3.00 per month 8.1 % 0.20 VAT of 8.1 % on 3.90 0.32"),
+        phrase!(
+            "September 2026, 2.000 kWh less bought, including -0.02 VAT -0.27 Rounding -0.01 Total 2.94 You pay 2.94 CHF."
+        ),
+        phrase!(
+            "Community 30.000 10.000 Grid 10.000 0.000 Total 40.000 10.000 The community cost you 0.05 CHF more"
+        ),
+        phrase!("meter pump are missing and count as zero: 10 November 2026 (96 quarter-hours)"),
+        phrase!("other members' meters are estimated"),
     ] {
-        assert!(text.contains(part), "{part} is not in: {text}");
+        assert!(text.says(part), "{part} is not in: {text}");
     }
 }
 

@@ -1,5 +1,7 @@
 //! Causes in a proof: what the voters' signatures bind, and what the sender may choose.
 
+use phrases::{Only, Says as _, phrase};
+
 use super::*;
 use crate::bill::{Cause, Epochs, Findings, Kind};
 
@@ -45,7 +47,7 @@ fn a_cause_makes_a_draft_until_it_is_accepted_and_every_format_names_it() {
         for format in Format::VERIFIED {
             let document = bill.render(*format);
             assert!(
-                document.contains(MISSING) && document.contains("are missing"),
+                document.contains(MISSING) && document.says(phrase!("are missing")),
                 "{document}"
             );
             assert_eq!(document.to_lowercase().contains("draft"), is_draft, "{document}");
@@ -56,9 +58,9 @@ fn a_cause_makes_a_draft_until_it_is_accepted_and_every_format_names_it() {
     // A verifier renders the bill again, so these words are part of its format.
     assert_eq!(
         cluster.verify(&proof).expect("a valid proof").notices(),
-        [
+        [Only(phrase!(
             r#"ACCEPTED by the sender (missing-values): values of "house" are missing in 1 metering interval (1 January 1970, 00:30 to 00:45), and count as 0."#
-        ]
+        ))]
     );
 }
 

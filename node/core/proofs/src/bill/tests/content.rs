@@ -1,5 +1,7 @@
 //! What a bill shows, against figures computed by hand.
 
+use phrases::{Says as _, phrase};
+
 use super::*;
 
 #[test]
@@ -71,7 +73,7 @@ fn rules_1_round_each_delivery() {
     cluster.seal(1, TWO);
     let bill = cluster.bill("ann", (1, 1));
     assert_eq!(traded(&bill.period), [["bought", "house", "1.000", "0.333334"]]);
-    assert!(bill.render(Format::Text).contains("made by one key"));
+    assert!(bill.render(Format::Text).says(phrase!("made by one key")));
 }
 
 #[test]
@@ -137,7 +139,7 @@ fn a_reversal_is_a_negative_correction() {
             .verify(&backwards)
             .expect_err("newer")
             .0
-            .contains("is newer")
+            .says(phrase!("is newer"))
     );
 }
 

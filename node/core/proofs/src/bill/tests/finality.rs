@@ -1,6 +1,7 @@
 //! A bill says when it isn't final, and nobody can remove that.
 
 use ledger::model::contract::Change;
+use phrases::{Says as _, phrase};
 
 use super::*;
 
@@ -33,7 +34,7 @@ fn assert_not_final(bill: &Bill, expected: &[(u64, u64, Remark)]) {
     for format in [Format::Text, Format::Csv, Format::Html, Format::Invoice] {
         let document = bill.render(format);
         let (top, _) = document.split_once("1970-").expect("the period");
-        assert!(top.contains("NOT FINAL"), "{document}");
+        assert!(top.says(phrase!("NOT FINAL")), "{document}");
     }
 }
 
@@ -115,7 +116,7 @@ fn a_held_buyer_is_named_on_the_sellers_bill() {
         (bill.first_hold(), bill.awaits_seals()),
         (Some((1, Some("ann"))), false)
     );
-    assert!(bill.render(Format::Invoice).contains("A hold ends when"));
+    assert!(bill.render(Format::Invoice).says(phrase!("A hold ends when")));
 }
 
 #[test]
@@ -145,7 +146,7 @@ fn the_voters_signatures_cover_the_caveats() {
         let error = cluster
             .verify(&proof.clone().with_caveats(forged))
             .expect_err("forged");
-        assert!(error.0.contains("confirmed another bill"), "{error}");
+        assert!(error.0.says(phrase!("confirmed another bill")), "{error}");
     }
     assert_eq!(cluster.verify(&proof).expect("valid").without_finality(), None);
 }
@@ -170,9 +171,9 @@ fn a_study_has_no_amount_due_but_a_party_cannot_pose_as_one() {
         let document = cluster.bill("model", (1, 2)).render(format);
         assert!(document.contains("study"), "{document}");
         assert!(
-            !["Amount due", ",due", "\"due", "is due"]
+            ![phrase!("Amount due"), ",due", "\"due", phrase!("is due")]
                 .iter()
-                .any(|due| document.contains(due)),
+                .any(|due| document.says(due)),
             "{document}"
         );
     }

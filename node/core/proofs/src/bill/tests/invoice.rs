@@ -1,5 +1,7 @@
 //! The page that one sends.
 
+use phrases::{Says as _, phrase};
+
 use super::*;
 
 /// The page's text, with a line for each paragraph or row, and `|` between cells.
@@ -18,10 +20,10 @@ fn text(bill: &Bill) -> String {
 fn assert_shows(bill: &Bill, shown: &[&str], absent: &[&str]) {
     let text = text(bill);
     for part in shown {
-        assert!(text.contains(part), "{part:?} is missing from {text}");
+        assert!(text.says(part), "{part:?} is missing from {text}");
     }
     for part in absent {
-        assert!(!text.contains(part), "{part:?} is in {text}");
+        assert!(text.omits(part), "{part:?} is in {text}");
     }
 }
 
@@ -66,20 +68,20 @@ fn repriced() -> Cluster {
 fn both_sides_read_the_same_debt_and_each_price_with_its_days() {
     let cluster = repriced();
     for (asset, trade, head) in [
-        ("ann", "bought from house", "to pay"),
-        ("house", "sold to ann", "to receive"),
+        ("ann", "bought from house", phrase!("to pay")),
+        ("house", "sold to ann", phrase!("to receive")),
     ] {
         let lines = format!(
             "sun|{trade}|1 to 2 Jan 1970|2.000|20.00|0.40\nsun@2|{trade}|3 Jan 1970|1.000|22.50|0.23\n\
              sun@10|{trade}|4 Jan 1970|1.000|24.50|0.25\nrounding|||||-0.01\ntotal|||||0.87\n"
         );
         let shown = [
-            "Period: 1 to 4 January 1970 (UTC) · Status: final",
+            phrase!("Period: 1 to 4 January 1970 (UTC) · Status: final"),
             "\nann owes 0.87 to house\n",
             &lines,
             head,
-            "In 380 of 384 metering intervals, nothing was recorded",
-            "signed by nodes 1 and 2, a quorum",
+            phrase!("In 380 of 384 metering intervals, nothing was recorded"),
+            phrase!("signed by nodes 1 and 2, a quorum"),
             "gridseal verify",
         ];
         assert_shows(&cluster.bill(asset, (0, 383)), &shown, &["NOT ", "rules 1"]);
@@ -90,23 +92,26 @@ fn both_sides_read_the_same_debt_and_each_price_with_its_days() {
 fn the_chart_has_the_days_of_the_bills_zone_and_needs_two() {
     let cluster = repriced();
     let mut proof = cluster.proof("ann", (0, 35_000), &[]);
-    let [first, fifth] = ["1970-01-01: 1.000 kWh bought", "1970-01-05: 1.000 kWh bought"];
+    let [first, fifth] = [
+        phrase!("1970-01-01: 1.000 kWh bought"),
+        phrase!("1970-01-05: 1.000 kWh bought"),
+    ];
     assert_shows(&cluster.verify(&proof).expect("valid"), &[first], &[fifth]);
     proof.period.zone = "Europe/Berlin".to_owned();
     assert_shows(
         &cluster.verify(&proof).expect("valid"),
-        &[fifth, "2 to 3 Jan"],
+        &[fifth, phrase!("2 to 3 Jan")],
         &[first],
     );
     assert_shows(
         &cluster.bill("ann", (0, 95)),
-        &["ann owes 0.20 to house"],
-        &["each day"],
+        &[phrase!("ann owes 0.20 to house")],
+        &[phrase!("each day")],
     );
     assert_shows(
         &cluster.bill("ann", (400, 900)),
-        &["Nothing is due"],
-        &["each day"],
+        &[phrase!("Nothing is due")],
+        &[phrase!("each day")],
     );
 }
 
@@ -132,7 +137,7 @@ fn every_table_adds_up_to_the_amount_due_whatever_the_prices() {
             assert_eq!(rows.lines().filter_map(last_cell).sum::<i64>(), signed, "{text}");
             assert_eq!(total.lines().next().and_then(last_cell), Some(signed), "{text}");
         }
-        let owes_ann = text.contains("house owes ann|") || text.contains("house owes 0.21 to ann");
+        let owes_ann = text.says(phrase!("house owes ann|")) || text.says(phrase!("house owes 0.21 to ann"));
         assert_eq!(owes_ann, ann < 0, "{text}");
     }
 }
@@ -140,7 +145,7 @@ fn every_table_adds_up_to_the_amount_due_whatever_the_prices() {
 #[test]
 fn corrections_are_due_once() {
     let (cluster, proof) = corrected();
-    let change = "sun|bought from house|-0.600|33.3333|0.20";
+    let change = phrase!("sun|bought from house|-0.600|33.3333|0.20");
     assert_shows(
         &cluster.verify(&proof).expect("valid"),
         &["\nhouse owes 0.17 to ann\n", change],
@@ -154,7 +159,11 @@ fn corrections_are_due_once() {
     }));
     assert_shows(
         &cluster.verify(&again).expect("valid"),
-        &["\nhouse owes 0.20 to ann\n", "only the corrections", change],
+        &[
+            "\nhouse owes 0.20 to ann\n",
+            phrase!("only the corrections"),
+            change,
+        ],
         &[],
     );
 }
@@ -163,14 +172,14 @@ fn corrections_are_due_once() {
 fn a_market_owes_and_is_owed() {
     let cluster = market::example();
     let shown = [
-        "seller owes 0.03 to market",
-        "market: imbalance|bought from market||0.400|mean 45.00|0.18",
-        "1.000 kWh sold",
+        phrase!("seller owes 0.03 to market"),
+        phrase!("market: imbalance|bought from market||0.400|mean 45.00|0.18"),
+        phrase!("1.000 kWh sold"),
     ];
     assert_shows(&cluster.bill("seller", (1, 100)), &shown, &[]);
     let shown = [
-        "market receives 0.18 in total",
-        "buyer owes market|0.15\nseller owes market|0.03",
+        phrase!("market receives 0.18 in total"),
+        phrase!("buyer owes market|0.15\nseller owes market|0.03"),
     ];
     assert_shows(&cluster.bill("market", (1, 2)), &shown, &[]);
 }

@@ -2,6 +2,7 @@
 
 use ledger::market::{MarketKind, MarketTerms, Order, OrderList, PriceRule, Side};
 use ledger::model::balancing_rule::Rule;
+use phrases::{Says as _, phrase};
 
 use super::*;
 use crate::bill::proof::Fills;
@@ -475,7 +476,7 @@ fn changed_fills_and_prices_and_omitted_clearings_are_invalid() {
     let cluster = example();
     let assert_invalid = |proof: &Proof, expected: &str| {
         let Invalid(why) = cluster.verify(proof).expect_err(expected);
-        assert!(why.contains(expected), "{why}");
+        assert!(why.says(expected), "{why}");
     };
     let fills_of = |asset| {
         cluster
@@ -499,7 +500,7 @@ fn changed_fills_and_prices_and_omitted_clearings_are_invalid() {
     ] {
         let mut proof = cluster.proof(asset, EPOCHS, &[1, 2]);
         proof.epochs[0].cleared.as_mut().expect("a clearing").fills = fills;
-        assert_invalid(&proof, "the fills are not those that were cleared");
+        assert_invalid(&proof, phrase!("the fills are not those that were cleared"));
     }
     let mut unconfirmed = cluster.proof("seller", (1, 1), &[]);
     unconfirmed.epochs[0].sealed = None;
@@ -509,9 +510,9 @@ fn changed_fills_and_prices_and_omitted_clearings_are_invalid() {
     let mut proof = cluster.proof("seller", EPOCHS, &[]);
     let cleared = proof.epochs[0].cleared.as_mut().expect("a clearing");
     cleared.clearing.terms.imbalance_buy = 0;
-    assert_invalid(&proof, "the clearing is not in a signed block");
+    assert_invalid(&proof, phrase!("the clearing is not in a signed block"));
     (proof.epochs[0].cleared, proof.format) = (None, FORMAT.to_owned());
-    assert_invalid(&proof, "its clearing is missing");
+    assert_invalid(&proof, phrase!("its clearing is missing"));
 
     // A fill that nothing backs leaves no trace in the journal.
     let mut unbacked = ordered();
@@ -519,5 +520,5 @@ fn changed_fills_and_prices_and_omitted_clearings_are_invalid() {
     unbacked.deliver(&[("seller", 0)]);
     let mut proof = unbacked.proof("seller", EPOCHS, &[1, 2]);
     (proof.epochs[0].cleared, proof.format) = (None, FORMAT.to_owned());
-    assert_invalid(&proof, "the voters confirmed another bill");
+    assert_invalid(&proof, phrase!("the voters confirmed another bill"));
 }

@@ -1,6 +1,7 @@
 //! A seller's invoice to one buyer, and its comparison with the buyer's proof.
 
 use ledger::crypto::jws::base64url_decode;
+use phrases::{Says as _, phrase};
 
 use super::*;
 use crate::bill::ppa_invoice::{
@@ -63,7 +64,12 @@ fn vat_is_due_on_the_rounded_energy_and_fee() {
         amount: 168_000_000,
     };
     assert_eq!(invoice.to_json().expect("valid")["total"], "211.82");
-    assert!(invoice.page().expect("valid").contains("You pay 211.82 EUR."));
+    assert!(
+        invoice
+            .page()
+            .expect("valid")
+            .says(phrase!("You pay 211.82 EUR."))
+    );
 
     invoice.letterhead.currency = "JPY".to_owned();
     assert_eq!(invoice.to_json().expect("valid")["total"], "212");
@@ -88,7 +94,7 @@ fn a_period_that_is_billed_again_has_only_its_changes_and_no_fee() {
         invoice
             .page()
             .expect("valid")
-            .contains("1.500 kWh before, 0.900 kWh now")
+            .says(phrase!("1.500 kWh before, 0.900 kWh now"))
     );
 }
 
@@ -105,7 +111,7 @@ fn a_page_with_two_rates_has_the_second_format_and_taxes_each_sum() {
     assert_eq!([&json["net"], &json["vat"]], ["-0.17", "-0.09"]);
 
     let page = invoice.page().expect("valid");
-    assert!(page.contains("VAT of 19 % on 0.03") && page.contains("VAT of 50 % on -0.20"));
+    assert!(page.says(phrase!("VAT of 19 % on 0.03")) && page.says(phrase!("VAT of 50 % on -0.20")));
     assert!(is_accepted(&page, &ann));
     assert!(!is_accepted(&page.replace("invoice/2", "invoice/1"), &ann));
     assert!(!is_accepted(
@@ -268,7 +274,9 @@ fn the_comparison_says_what_it_leaves_open() {
         .compare(&since.current.expect("a proof"))
         .expect_err("corrected");
     assert!(
-        difference.to_string().contains("a correction may lie between"),
+        difference
+            .to_string()
+            .says(phrase!("a correction may lie between")),
         "{difference}"
     );
 }

@@ -1,5 +1,7 @@
 //! A changed proof fails, or its bill names what is unproved.
 
+use phrases::{Says as _, phrase};
+
 use super::*;
 
 #[test]
@@ -18,7 +20,7 @@ fn an_older_seal_a_missing_epoch_or_another_price_never_passes_silently() {
                 .verify(proof)
                 .expect_err("changed")
                 .0
-                .contains("confirmed another bill")
+                .says(phrase!("confirmed another bill"))
         );
         proof.confirmations.clear();
     }
@@ -28,7 +30,7 @@ fn an_older_seal_a_missing_epoch_or_another_price_never_passes_silently() {
                 .verify(&proof)
                 .expect("sealed")
                 .render(Format::Csv)
-                .contains("missing or outdated")
+                .says(phrase!("missing or outdated"))
         );
     }
     assert!(
@@ -36,7 +38,7 @@ fn an_older_seal_a_missing_epoch_or_another_price_never_passes_silently() {
             .verify(&dearer)
             .expect_err("dearer")
             .0
-            .contains("price times the energy")
+            .says(phrase!("price times the energy"))
     );
     let other = Genesis {
         salt: [8; 32],
@@ -46,7 +48,7 @@ fn an_older_seal_a_missing_epoch_or_another_price_never_passes_silently() {
         Bill::verify(&dearer, &other)
             .expect_err("foreign")
             .0
-            .contains("belongs to cluster")
+            .says(phrase!("belongs to cluster"))
     );
 }
 

@@ -84,6 +84,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use ledger::log::voters::Voter;
+    use phrases::{Only, Says as _, phrase};
 
     use super::*;
 
@@ -100,9 +101,13 @@ mod tests {
         };
         assert_eq!(
             sentence(&[&[1, 2, 3, 4, 5]], &[1, 2, 3]),
-            "block 9 isn't certified yet: it has 3 of 4 signatures, and those of nodes 4 and 5 are missing"
+            Only(phrase!(
+                "block 9 isn't certified yet: it has 3 of 4 signatures, and those of nodes 4 and 5 are missing"
+            ))
         );
-        assert!(sentence(&[&[1, 2]], &[1]).ends_with("1 of 2 signatures, and that of node 2 is missing"));
+        assert!(
+            sentence(&[&[1, 2]], &[1]).says_last(phrase!("1 of 2 signatures, and that of node 2 is missing"))
+        );
     }
 
     #[test]

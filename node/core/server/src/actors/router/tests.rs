@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ledger::{Action, Body, Entry, Epoch, GramsCo2, Ledger, Settlement, Timestamp, Wh};
 use parking_lot::RwLock;
+use phrases::{Says as _, phrase};
 use tokio::sync::mpsc;
 
 use crate::actors::start_recomputing;
@@ -90,7 +91,7 @@ async fn verification_resumes_after_the_balancing_actor_crashes() {
         let mut alarmed = alarms.watch();
         alarmed.wait_for(|raised| *raised).await.expect("it is there");
         let alarm = alarms.list().remove(0).message;
-        assert!(alarm.contains("the router ended"), "{alarm}");
+        assert!(alarm.says(phrase!("the router ended")), "{alarm}");
     };
     let verifying = tokio::time::timeout(std::time::Duration::from_secs(60), verifying);
     let verified = tokio::task::LocalSet::new().run_until(verifying).await;
@@ -178,7 +179,10 @@ async fn seal_large_epochs(rules: u32, actors: usize) {
         .await
         .expect("it is there");
     let alarm = alarms.list().remove(0).message;
-    assert!(alarm.starts_with("seal of m0000/5: energy_in is"), "{alarm}");
+    assert!(
+        alarm.says_first(phrase!("seal of m0000/5: energy_in is")),
+        "{alarm}"
+    );
     supervisor.stop();
 }
 

@@ -211,6 +211,7 @@ fn equal(json: &Json, value: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use phrases::{Only, phrase};
     use serde_json::json;
 
     fn matches(filter: &str, object: &Value) -> Result<bool, String> {
@@ -283,6 +284,9 @@ mod tests {
             assert_eq!(found.is_ok(), permit, "{:.80}: {found:?}", filter);
         }
         let refused = matches(&many(r#"{"a":"y"}"#, MAX_VALUES), &asset).expect_err("too many");
-        assert_eq!(refused, "a query of at most 1000 conditions and values");
+        assert_eq!(
+            refused,
+            Only(phrase!("a query of at most 1000 conditions and values"))
+        );
     }
 }

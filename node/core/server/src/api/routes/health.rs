@@ -140,6 +140,8 @@ pub(crate) async fn metrics(State(state): State<AppState>, headers: HeaderMap) -
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     /// The others may have a leader, and a recovery would then fork the cluster.
@@ -149,7 +151,7 @@ mod tests {
         for (outbound, inbound) in [(false, true), (true, false), (false, false)] {
             let text = broken_link(2, 1, outbound, inbound);
             assert!(
-                text.starts_with("node 1 leads, but node 2 ") && !text.contains("recover"),
+                text.says_first(phrase!("node 1 leads, but node 2 ")) && !text.contains("recover"),
                 "{text}"
             );
         }

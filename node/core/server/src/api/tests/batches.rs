@@ -4,6 +4,7 @@
 use ledger::base::canonical::Canonical;
 use ledger::model::roster::{Row, roster_id};
 use ledger::{Action, AssetId, AssetUpsert, Epoch, GramsCo2, RosterBatch, Settlement, Wh};
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::errors::is_error;
@@ -125,7 +126,7 @@ fn a_refused_packed_batch_says_which_row_and_why() {
     };
     let far = (1 << 40) + 1;
     for (epoch, bad, field, value, right) in [
-        (1, Row { place: 2, ..good }, "[1].place", "2", "2 meters"),
+        (1, Row { place: 2, ..good }, "[1].place", "2", phrase!("2 meters")),
         (
             1,
             Row {
@@ -137,7 +138,7 @@ fn a_refused_packed_batch_says_which_row_and_why() {
             BOUND,
         ),
         (1, Row { co2eq: far, ..good }, "[1].co2eq", "1099511627777", BOUND),
-        (SECONDS, good, "epoch", "1766563200", "epoch 1962848"),
+        (SECONDS, good, "epoch", "1766563200", phrase!("epoch 1962848")),
     ] {
         let batch = RosterBatch {
             roster: roster_id(&meters),
@@ -150,7 +151,7 @@ fn a_refused_packed_batch_says_which_row_and_why() {
         let status = if field == "epoch" { 422 } else { 409 };
         is_error(&got, status, "out_of_range", Some(field));
         let (got, expected) = said(&got);
-        assert!(got == value && expected.contains(right), "{got}: {expected}");
+        assert!(got == value && expected.says(right), "{got}: {expected}");
     }
     assert!(
         client.solo.ledger.read().epochs().next().is_none(),

@@ -1,5 +1,6 @@
 //! Tests with the requests that EAF's own pages send.
 
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::Client;
@@ -67,7 +68,7 @@ fn unknown_fields_are_refused_with_a_suggestion() {
         assert_eq!(got.body["error"]["hint"].as_str(), hint);
         let message = got.message();
         assert!(
-            hint.is_none_or(|hint| message.contains(&format!("did you mean {hint}?"))),
+            hint.is_none_or(|hint| message.says(phrase!("did you mean {hint}?", hint))),
             "{message}"
         );
     }
@@ -94,7 +95,7 @@ fn json_sent_as_a_form_is_refused_with_a_hint() {
         is_error(&got, 415, "unsupported_media_type", None);
         let message = got.message();
         assert!(
-            message.contains("came as a form") && message.contains("application/json"),
+            message.says(phrase!("came as a form")) && message.contains("application/json"),
             "{message}"
         );
     }

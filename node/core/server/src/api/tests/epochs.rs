@@ -1,5 +1,6 @@
 //! Epoch overviews: progress and energy flows.
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::Client;
@@ -186,7 +187,7 @@ fn many_epochs_are_sealed_once_however_a_retry_groups_them() {
     for epochs in [json!([]), json!([2, 1]), json!([1, 1])] {
         let got = client.post("balancing.sealEpochs", &json!({ "epochs": epochs }));
         assert!(
-            got.message().contains("later than the one before"),
+            got.message().says(phrase!("later than the one before")),
             "{}",
             got.body
         );

@@ -1,5 +1,6 @@
 //! Tests that bad input gets a 4xx that names the field, and changes nothing.
 
+use phrases::{Says as _, phrase};
 use protocol::schema;
 use serde_json::{Value, json};
 
@@ -244,7 +245,7 @@ fn invalid_json_is_refused_with_its_position() {
             "{\"a\":\n!}",
         );
         is_error(&got, 400, "malformed_json", None);
-        assert!(got.message().contains("line 2 column 1"));
+        assert!(got.message().says(phrase!("line 2 column 1")));
         let deep = format!("{}1{}", "[".repeat(5000), "]".repeat(5000));
         is_error(&client.raw("POST", &path, &[], deep), 400, "malformed_json", None);
         let wrong = if route.body.is_list() { "{}" } else { "[]" };
@@ -390,7 +391,7 @@ fn batches_are_taken_whole_or_not_at_all() {
         format!("{lines}\n{{\"meterId\""),
     );
     is_error(&got, 400, "malformed_json", None);
-    assert!(got.message().contains("line 5"), "{}", got.body);
+    assert!(got.message().says(phrase!("line 5")), "{}", got.body);
     let got = client.raw("POST", "/api/balancing/addSettlements?meterId=x", &ndjson, lines);
     is_error(&got, 422, "unknown_parameter", Some("meterId"));
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
 use ledger::Ledger;
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::tutorial::taught;
@@ -57,22 +58,22 @@ fn ready_says_what_is_missing() {
         let got = client.get("/readyz");
         assert_eq!((got.status.as_u16(), &got.body["ready"]), (503, &json!(false)));
         let missing = got.body["missing"].to_string();
-        assert!(missing.contains(part), "{missing}");
+        assert!(missing.says(part), "{missing}");
         assert_eq!(client.get("/healthz").status, 200);
     };
     client.solo.state.lock().status.leader = None;
-    check("no leader");
+    check(phrase!("no leader"));
     client.solo.state.lock().status.leader = Some(NODE);
     client.solo.state.lock().status.ready_at = Some(1000);
     check("1000");
     client.solo.state.lock().status.ready_at = None;
-    check("isn't known yet");
+    check(phrase!("isn't known yet"));
     client.solo.state.lock().status.ready_at = Some(1);
     client.solo.state.lock().status.alarms = vec!["the block at 7 differs".to_owned()];
-    check("the block at 7 differs");
+    check(phrase!("the block at 7 differs"));
     client.solo.state.lock().status.alarms.clear();
     *client.solo.ledger.write() = ledger::Ledger::new();
-    check("the genesis");
+    check(phrase!("the genesis"));
 }
 
 #[test]
@@ -82,7 +83,10 @@ fn a_hung_disk_shows_in_readiness_status_and_metrics() {
         client.solo.state.lock().health.disk_wait = Duration::from_secs(seconds);
         let ready = client.get("/readyz");
         assert_eq!(ready.status, if is_hung { 503 } else { 200 });
-        assert_eq!(ready.body["missing"].to_string().contains("for 7 s"), is_hung);
+        assert_eq!(
+            ready.body["missing"].to_string().says(phrase!("for 7 s")),
+            is_hung
+        );
         let status = client.get("/api/cluster/status").body;
         assert_eq!(status["disk_wait_ms"], seconds * 1_000);
         assert_eq!(status["disk_hung"], is_hung);

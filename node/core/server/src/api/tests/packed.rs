@@ -3,6 +3,7 @@
 use ledger::base::canonical::Canonical;
 use ledger::model::roster::{Row, Rows, roster_id};
 use ledger::{AssetId, Epoch, RosterBatch};
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::{Client, Got};
@@ -85,7 +86,7 @@ fn a_malformed_packed_batch_is_refused_with_the_expected_format() {
         let got = settle(&client, bad.to_vec());
         assert_eq!(got.status, 422, "{}", got.body);
         let expected = got.body["error"]["expected"].as_str().unwrap_or_default();
-        assert!(expected.contains("20 bytes a row"), "{}", got.body);
+        assert!(expected.says(phrase!("20 bytes a row")), "{}", got.body);
     }
     let got = settle(&client, batch(&["b"], &[(0, 1)]).to_bytes());
     assert_eq!(

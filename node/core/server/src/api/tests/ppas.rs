@@ -1,5 +1,6 @@
 //! How reads show the versions of a PPA, and the notes on writes to contracts.
 
+use phrases::{Says as _, phrase};
 use proofs::epoch_text::start;
 use serde_json::{Value, json};
 
@@ -34,7 +35,7 @@ fn reprice(client: &Client, from: u64) -> Value {
 #[track_caller]
 fn assert_notes(response: &Value, part: &str) {
     assert!(
-        response["note"].as_str().is_some_and(|note| note.contains(part)),
+        response["note"].as_str().is_some_and(|note| note.says(part)),
         "{response}"
     );
 }
@@ -81,7 +82,7 @@ fn an_epoch_of_rules_1_keeps_the_first_version_and_the_response_says_so() {
     let seal = || client.done("balancing.sealEpoch", json!({ "epoch": NOW - 8 }));
     seal();
     client.adopt();
-    assert_notes(&reprice(&client, 0), "rules 1");
+    assert_notes(&reprice(&client, 0), phrase!("rules 1"));
     assert_eq!(seal()["seals"], json!([]));
 }
 
@@ -137,14 +138,14 @@ fn an_undated_update_notes_a_surprising_date() {
             json!({ "assetId": "roof", "mol": ["rest", "sun"] }),
         )
     };
-    assert_notes(&order()[0], "epochs that have ended");
+    assert_notes(&order()[0], phrase!("epochs that have ended"));
     assert_notes(
         &cancel("sun"),
         &format!("contractId=sun valid_from={}", start(NOW + 1, EPOCH_MS)),
     );
     client.settle("roof", NOW - 2, 5);
     assert_notes(&order()[0], &format!("valid_from={}", start(NOW - 2, EPOCH_MS)));
-    assert_notes(&cancel("sun"), "postpones the end from epoch 0");
+    assert_notes(&cancel("sun"), phrase!("postpones the end from epoch 0"));
     assert_notes(
         &cancel("rest"),
         &format!("contractId=rest valid_from={}", start(NOW - 2, EPOCH_MS)),
@@ -164,7 +165,7 @@ fn a_merit_order_answers_with_all_contracts_and_notes_edited_terms() {
         )
     };
     let omitted = set(json!(["rest"])).body;
-    assert_notes(&omitted[0], "`sun` isn't in `mol`");
+    assert_notes(&omitted[0], phrase!("`sun` isn't in `mol`"));
     assert_eq!(
         (&omitted[1]["contractId"], omitted[1].get("note")),
         (&json!("rest"), None)
@@ -288,14 +289,14 @@ fn before_rules_6_a_cap_in_a_pool_has_a_note() {
     let client = Client::new();
     client.adopt_rules(5);
     let capped = sale("sun", "ann", &json!({ "delivery": "shared", "energy_total": 90 }));
-    assert_notes(&client.done("contract.add", capped), "lifetime cap");
+    assert_notes(&client.done("contract.add", capped), phrase!("lifetime cap"));
 }
 
 #[test]
 fn a_version_notes_an_inherited_limit_that_overrides_its_energy() {
     let with = |limits: Value| reprice(&trading(&limits), NOW);
-    assert_notes(&with(json!({ "load_max": 6 })), "at most 6 Wh");
-    assert_notes(&with(json!({ "load_min": 8 })), "delivers nothing");
+    assert_notes(&with(json!({ "load_max": 6 })), phrase!("at most 6 Wh"));
+    assert_notes(&with(json!({ "load_min": 8 })), phrase!("delivers nothing"));
     assert_eq!(with(json!({ "load_min": 7, "load_max": 7 })).get("note"), None);
 }
 

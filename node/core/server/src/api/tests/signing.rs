@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use ed25519_dalek::SigningKey;
 use ledger::base::canonical::{Canonical as _, DecodeError};
 use ledger::{Action, Digest, EnvelopeRef, PublicKey, Timestamp};
+use phrases::{Only, Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::{Client, EPOCH_MS, key, public};
@@ -208,15 +209,17 @@ fn a_summary_names_what_is_at_stake() {
     };
     assert_eq!(
         summary(&action("ProposeContract")),
-        "Propose the contract `share`, with priority 1 and a notice of 96 epochs: `coop/all` buys up to 2000 Wh per epoch from \
+        Only(phrase!(
+            "Propose the contract `share`, with priority 1 and a notice of 96 epochs: `coop/all` buys up to 2000 Wh per epoch from \
          `factory` at -0.005 per kWh, delivery `shared`, a share of 0.25, no booking below 10 Wh, at most 1500 Wh per epoch, at most \
          900000 Wh in all, from epoch 1888000, through epoch 1888096."
+        ))
     );
     assert_eq!(
         summary(&action("ChangeContractFrom")),
-        "Cancel the contract `ppa` from epoch 1963584 on."
+        Only(phrase!("Cancel the contract `ppa` from epoch 1963584 on."))
     );
-    assert!(details(&action("AddContracts"))[1].contains("at 0.40 per kWh"));
+    assert!(details(&action("AddContracts"))[1].says(phrase!("at 0.40 per kWh")));
 }
 
 #[test]
@@ -314,5 +317,9 @@ fn a_signed_reading_long_after_the_last_one_says_what_to_do() {
     let (nonce, action) = parse("metering.updateReading", body, "k").actions.remove(0);
     let envelope = ledger::crypto::jws::base64url(&client.solo.envelope(&key(3), nonce, action).to_bytes());
     let got = client.post("envelope.submit", &json!({ "envelope": envelope }));
-    assert!(got.message().contains("send readings in between"), "{}", got.body);
+    assert!(
+        got.message().says(phrase!("send readings in between")),
+        "{}",
+        got.body
+    );
 }

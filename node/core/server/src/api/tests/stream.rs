@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::{Bytes, BytesMut};
 use ledger::base::canonical::Canonical;
 use ledger::{Action, AssetId, Epoch, GramsCo2, Settlement, Timestamp, Wh};
+use phrases::{Says as _, phrase};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use tokio::time::Instant;
@@ -214,11 +215,11 @@ async fn rows_are_validated_as_over_http_and_errors_name_the_row() {
         [(1, 422, "out_of_range"), (2, 409, "out_of_range"), (3, 200, "")]
     );
     for (number, field) in [
-        (0, "[1].epoch is 1766563200"),
-        (1, "[1].consumption is 1099511627777"),
+        (0, phrase!("[1].epoch is 1766563200")),
+        (1, phrase!("[1].consumption is 1099511627777")),
     ] {
         assert!(
-            matches!(&replies[number].1, StreamResponse::Failed { message, .. } if message.starts_with(field)),
+            matches!(&replies[number].1, StreamResponse::Failed { message, .. } if message.says_first(field)),
             "{replies:?}"
         );
     }

@@ -8,6 +8,7 @@ use gridseal_table::Table;
 use ledger::base::canonical::Canonical as _;
 use ledger::checkpoint::DigestCache;
 use ledger::{Action, Body, Epoch, Ledger};
+use phrases::{Says as _, phrase};
 use raft::AttachmentReader;
 
 use super::groups::{Node, check_files};
@@ -225,7 +226,7 @@ async fn a_peers_group_is_refused_in_the_wrong_layout_or_with_other_values() {
     }
 
     let error = check_files(&compact, &other).expect_err("another value");
-    assert!(error.to_string().contains("leaves of a block"), "{error}");
+    assert!(error.to_string().says(phrase!("leaves of a block")), "{error}");
     check_files(&compact, &sliced).expect_err("another layout");
 
     // An epoch that is in memory again is checked too, whether it has changed or not.

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use ledger::{Action, Body, Ledger};
 use parquet::record::Field;
+use phrases::{Says as _, phrase};
 use tokio::sync::watch;
 
 use super::{Archive, Archiving, Solo, archive_of, asset, columns, epoch, place, seal, settle, settle_many};
@@ -400,7 +401,7 @@ async fn files_pass_their_check_only_with_the_epochs_that_the_ledger_recorded() 
     }
     let error = check_files(&nodes[0], &nodes[1]).expect_err("another late value");
     assert!(
-        error.to_string().contains("digest of an archived epoch"),
+        error.to_string().says(phrase!("digest of an archived epoch")),
         "{error}"
     );
 }
@@ -430,7 +431,9 @@ fn a_file_with_wrong_names_is_refused_although_the_node_reads_only_the_numbers()
         .check(&ledger.into(), &contents.collect())
         .expect_err("other names");
     assert!(
-        error.to_string().starts_with("a row of 0000000000007-statements"),
+        error
+            .to_string()
+            .says_first(phrase!("a row of 0000000000007-statements")),
         "{error}"
     );
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use ledger::{Action, Digest, Envelope, Grant, Limit, Role};
+use phrases::{Says as _, phrase};
 
 use super::three_nodes::{
     Three, act, asked, edge, epoch, key, on_local_set, reached, settle, stop, upsert, within,
@@ -195,7 +196,7 @@ async fn values_are_refused_only_while_no_majority_has_room() {
         reached("the reports", || both().is_some()).await;
         let why = both().expect("a reason");
         assert!(
-            why.contains("node 2 is low on disk") && why.contains("node 3 is low on memory"),
+            why.says(phrase!("node 2 is low on disk")) && why.says(phrase!("node 3 is low on memory")),
             "{why}"
         );
         assert_eq!(send(&one, &second).await, ("low_resources", false));

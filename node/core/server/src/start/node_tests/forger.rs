@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::Action;
+use phrases::{Says as _, phrase};
 use raft::FileDisk;
 
 use super::three_nodes::{Three, act, key, on_local_set, reached, stop, upsert, within};
@@ -90,8 +91,8 @@ async fn the_certified_only_file_makes_a_node_under_old_rules_refuse_an_uncertif
             ..Home::default()
         };
         let lagging = three.start_at(home, 3, None).await;
-        let notice = "refused a snapshot from node 1: it has no certificate";
-        reached(notice, || lagging.gateway().notices().concat().contains(notice)).await;
+        let notice = phrase!("refused a snapshot from node 1: it has no certificate");
+        reached(notice, || lagging.gateway().notices().concat().says(notice)).await;
         assert_eq!(rules(&lagging), 1);
 
         let honest = three.start(2, None).await;

@@ -16,6 +16,7 @@ mod time;
 
 use ledger::log::envelope::LIFETIME_MS;
 use ledger::{Action, Outcome, Refusal, Timestamp};
+use phrases::{Says as _, phrase};
 
 use self::three_nodes::{
     Held, Three, act, asked, certified, edge, epoch, has_begun, key, on_local_set, reached, sample_actions,
@@ -163,11 +164,11 @@ async fn a_node_without_a_majority_reports_that_and_names_no_leader() {
             let (status, ready) = asked(&edge(&left), "/readyz").await;
             assert_eq!(status, 503);
             for part in [
-                "no majority of the nodes 1, 2, 3",
+                phrase!("no majority of the nodes 1, 2, 3"),
                 "?consistency=local",
-                "start the nodes",
+                phrase!("start the nodes"),
             ] {
-                assert!(ready.contains(part), "{ready}");
+                assert!(ready.says(part), "{ready}");
             }
             assert!(
                 !ready.contains("recover"),
@@ -562,7 +563,7 @@ async fn a_node_whose_signer_panics_becomes_unready_and_gives_up_leadership() {
         let (status, ready) = asked(&edge(&nodes[0]), "/readyz").await;
         assert_eq!(status, 503);
         assert!(
-            ready.contains("the signer panicked (on purpose)") && ready.contains("restart"),
+            ready.says(phrase!("the signer panicked (on purpose)")) && ready.contains("restart"),
             "{ready}"
         );
         let handed_over = || {

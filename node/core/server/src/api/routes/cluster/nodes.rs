@@ -271,6 +271,9 @@ async fn nodes(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 
 #[cfg(test)]
 mod tests {
+
+    use phrases::{Only, Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -285,24 +288,28 @@ mod tests {
         for (digests, sentence) in [
             (
                 &[(1, b'a'), (2, b'a'), (3, b'a')][..],
-                "All sealed results up to block 7 are the same on nodes 1, 2 and 3.",
+                phrase!("All sealed results up to block 7 are the same on nodes 1, 2 and 3."),
             ),
             (
                 &[(1, b'a'), (3, b'a')],
-                "All sealed results up to block 7 are the same on nodes 1 and 3. Not compared: node 2.",
+                phrase!(
+                    "All sealed results up to block 7 are the same on nodes 1 and 3. Not compared: node 2."
+                ),
             ),
             (
                 &[(2, b'a')],
-                "Only node 2 could be queried, so there is nothing to compare its sealed results with.",
+                phrase!(
+                    "Only node 2 could be queried, so there is nothing to compare its sealed results with."
+                ),
             ),
             (
                 &[(1, b'a'), (2, b'b'), (3, b'a')],
-                "The sealed results up to block 7 differ: node 2 disagrees with nodes 1 and 3.",
+                phrase!("The sealed results up to block 7 differ: node 2 disagrees with nodes 1 and 3."),
             ),
         ] {
-            assert_eq!(describe(digests, &all), sentence);
+            assert_eq!(describe(digests, &all), Only(sentence));
         }
-        assert!(describe(&[(1, b'a')], &[1]).contains("one node only"));
+        assert!(describe(&[(1, b'a')], &[1]).says(phrase!("one node only")));
     }
 
     #[test]
@@ -319,11 +326,15 @@ mod tests {
         let describe = |alarmed: &[NodeId]| sentence(&compare(7, digests.to_vec(), alarmed), &all, alarmed);
         assert_eq!(
             describe(&[3]),
-            "All sealed results up to block 7 are the same on nodes 1 and 2. Node 3 has an alarm, so its results can't be trusted."
+            Only(phrase!(
+                "All sealed results up to block 7 are the same on nodes 1 and 2. Node 3 has an alarm, so its results can't be trusted."
+            ))
         );
         assert_eq!(
             describe(&[2, 3]),
-            "No two nodes confirm each other's sealed results. There are alarms on nodes 2 and 3, so their results can't be trusted."
+            Only(phrase!(
+                "No two nodes confirm each other's sealed results. There are alarms on nodes 2 and 3, so their results can't be trusted."
+            ))
         );
     }
 }

@@ -10,6 +10,7 @@ use ledger::model::contract::{Change, ContractId, Status};
 use ledger::model::record::{Document, Record};
 use ledger::model::roster::{Row, Rows, roster_id};
 use ledger::{Action, AssetUpsert, Ledger, NewContract, Role, RosterBatch};
+use phrases::{Says as _, phrase};
 
 use super::*;
 
@@ -449,9 +450,9 @@ fn every_action_gives_the_expected_result_for_every_key() {
                 assert_eq!(is_recorded, expected == "pending", "{actor:?} signs {request}");
             }
             if expected == "missing_role" {
-                let names = |part| got.message().contains(part);
+                let names = |part| got.message().says(part);
                 assert!(
-                    names("the role `") && names("the admins can grant"),
+                    names(phrase!("the role `")) && names(phrase!("the admins can grant")),
                     "{}",
                     got.body
                 );
@@ -481,7 +482,7 @@ fn a_request_that_a_late_signature_has_opened_is_pointed_out() {
     };
     client.by_admins(rule(0));
     client.must(&Admin.key(), rule(0));
-    assert!(note().is_some_and(|note| note.contains("already in force")));
+    assert!(note().is_some_and(|note| note.says(phrase!("already in force"))));
     client.by_admins(rule(1));
     assert_eq!(note(), None);
 }

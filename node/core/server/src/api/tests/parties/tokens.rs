@@ -1,6 +1,7 @@
 //! Bad tokens, and grants that change while a token is valid.
 
 use ledger::Digest;
+use phrases::{Only, Says as _, phrase};
 use serde_json::json;
 
 use super::*;
@@ -26,12 +27,12 @@ fn each_bad_token_gets_its_own_refusal() {
         (
             &good.replace("Bearer", "Basic"),
             "token_missing",
-            "Authorization: Bearer",
+            phrase!("Authorization: Bearer"),
         ),
         ("Bearer x.y.z", "token_invalid", "malformed"),
         (&altered, "token_invalid", "signature"),
-        (&foreign, "token_invalid", "another cluster"),
-        (&too_long, "token_invalid", "24 hours"),
+        (&foreign, "token_invalid", phrase!("another cluster")),
+        (&too_long, "token_invalid", phrase!("24 hours")),
         (&expired, "token_expired", "expired"),
     ] {
         for path in [PATH, "/api/events"] {
@@ -41,7 +42,7 @@ fn each_bad_token_gets_its_own_refusal() {
                 (401, code),
                 "{path} {header}"
             );
-            assert!(got.message().contains(message), "{}", got.body);
+            assert!(got.message().says(message), "{}", got.body);
             assert!(!got.message().contains("eyJ"), "it quotes the token");
             assert!(got.headers["www-authenticate"].as_bytes().starts_with(b"Bearer"));
         }
@@ -73,7 +74,9 @@ fn a_token_is_authorized_by_the_current_grants() {
     );
     assert_eq!(
         read().message(),
-        "this needs the role `reader` on `coop/roof`; its operator or the admins can grant it with `access.grant`"
+        Only(phrase!(
+            "this needs the role `reader` on `coop/roof`; its operator or the admins can grant it with `access.grant`"
+        ))
     );
     client.must(
         &Operator.key(),
