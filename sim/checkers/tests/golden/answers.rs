@@ -13,6 +13,7 @@ use checkers::oracle::comparison::Payload;
 use config::Cluster as Config;
 use ledger::Action;
 use parking_lot::RwLock;
+use phrases::{Says as _, phrase};
 use serde_json::{Map, Value, json};
 use server::backend::BareLedger;
 use tower::ServiceExt as _;
@@ -382,7 +383,7 @@ fn without_a_version_the_newest_is_proved() {
 fn an_unsupported_query_is_reported() {
     let messages = Node::new().violations("weather.forecast", &of("seller1"), json!("sunny"));
     assert!(
-        messages[0].contains("the checker has no expectation for weather.forecast"),
+        messages[0].says(phrase!("the checker has no expectation for weather.forecast")),
         "{messages:?}"
     );
 }
