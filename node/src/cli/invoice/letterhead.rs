@@ -202,6 +202,8 @@ fn wrong(key: &str, why: &str) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -238,9 +240,9 @@ mod tests {
         assert_eq!((ann.vat_rate, ann.monthly_fee), (190_000, 10_000_000));
 
         for (right, mistake, expected) in [
-            ("\"19 %\"", "19", "write \"19 %\""),
+            ("\"19 %\"", "19", phrase!("write \"19 %\"")),
             ("vat = \"19 %\"", "", "`vat`"),
-            ("\"EUR\"", "\"Euro\"", "currency:"),
+            ("\"EUR\"", "\"Euro\"", phrase!("currency:")),
             ("DE89", "DE88", "issuer.iban:"),
             ("Example Bakery", " ", "customer.ann.name:"),
             ("\"10.00 EUR\"", "10.0", "customer.ann.monthly_fee:"),
@@ -249,7 +251,7 @@ mod tests {
             let error = parse(&EXAMPLE.replace(right, mistake))
                 .expect_err(mistake)
                 .to_string();
-            assert!(error.contains(expected), "{error}");
+            assert!(error.says(expected), "{error}");
         }
     }
 
@@ -260,15 +262,15 @@ mod tests {
             (EXAMPLE.to_owned(), None),
             (
                 EXAMPLE.replace("DE123456789", " "),
-                Some("issuer has no `tax_id`"),
+                Some(phrase!("issuer has no `tax_id`")),
             ),
             (
                 EXAMPLE.replace("address = \"1", "#"),
-                Some("issuer has no `address`"),
+                Some(phrase!("issuer has no `address`")),
             ),
             (
                 EXAMPLE.replace("address = \"2", "#"),
-                Some("\"ann\"] has no `address`"),
+                Some(phrase!("\"ann\"] has no `address`")),
             ),
             (exempt.clone(), Some("`vat_note`")),
             (
@@ -280,10 +282,7 @@ mod tests {
         ] {
             let doubts = parse(&text).expect("valid").doubts("ann");
             assert_eq!(doubts.len(), usize::from(expected.is_some()), "{doubts:?}");
-            assert!(
-                expected.is_none_or(|words| doubts[0].contains(words)),
-                "{doubts:?}"
-            );
+            assert!(expected.is_none_or(|words| doubts[0].says(words)), "{doubts:?}");
         }
     }
 

@@ -506,6 +506,8 @@ fn free_ports(cluster: &Cluster) -> Result<(), Failure> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -520,7 +522,7 @@ mod tests {
         cluster.nodes[0].bind_api = "127.0.0.1:0".to_owned();
         let failure = free_ports(&cluster).expect_err("it is taken").to_string();
         assert!(
-            failure.contains("peer port of node 7") && failure.contains(&address.to_string()),
+            failure.says(phrase!("peer port of node 7")) && failure.contains(&address.to_string()),
             "{failure}"
         );
     }

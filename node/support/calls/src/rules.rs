@@ -46,6 +46,8 @@ pub fn hint(rules: &RulesStatus) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -59,9 +61,9 @@ mod tests {
             })
         };
         assert_eq!(of(3, &[]), "");
-        assert!(of(2, &[]).contains("recommended"));
+        assert!(of(2, &[]).says(phrase!("recommended")));
         assert!(of(1, &[]).ends_with("gridseal rules adopt 3"));
-        assert!(of(1, &[2, 3]).ends_with("supports them: 2, 3."));
+        assert!(of(1, &[2, 3]).says_last(phrase!("supports them: 2, 3.")));
     }
 
     #[test]
@@ -73,7 +75,7 @@ mod tests {
                 unknown_to: Vec::new(),
                 guessable_values,
             });
-            assert_eq!(hint.contains("can guess values"), guessable_values);
+            assert_eq!(hint.says(phrase!("can guess values")), guessable_values);
             assert!(hint.ends_with("gridseal rules adopt 6"));
         }
     }

@@ -276,6 +276,7 @@ pub fn years_ahead((epoch, name): (u64, &str), clock: EpochClock) -> Option<Stri
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
     use protocol::request;
     use serde_json::json;
 
@@ -309,10 +310,25 @@ mod tests {
         let batch = "balancing.setSettlements";
 
         for (action, item, kind, words) in [
-            (SET, json!({"drawn": 1.5}), UNIT, "drawn=1.5 is rounded to 2 Wh"),
-            (SET, json!({"drawn": "-0.4"}), UNIT, "write drawn=-0.4kWh"),
-            (SET, json!({"drawn": -3}), WARNING, "drawn=-3 is -3 Wh"),
-            (SET, json!({"epoch": 2_035_040}), WARNING, "over a year ahead"),
+            (
+                SET,
+                json!({"drawn": 1.5}),
+                UNIT,
+                phrase!("drawn=1.5 is rounded to 2 Wh"),
+            ),
+            (
+                SET,
+                json!({"drawn": "-0.4"}),
+                UNIT,
+                phrase!("write drawn=-0.4kWh"),
+            ),
+            (SET, json!({"drawn": -3}), WARNING, phrase!("drawn=-3 is -3 Wh")),
+            (
+                SET,
+                json!({"epoch": 2_035_040}),
+                WARNING,
+                phrase!("over a year ahead"),
+            ),
             (
                 "metering.updateReading",
                 json!({"reading": 12_345.6}),
@@ -323,10 +339,20 @@ mod tests {
                 "balancing.sealEpochs",
                 json!({"epochs": [1, 2_200_000]}),
                 WARNING,
-                "over 5 years",
+                phrase!("over 5 years"),
             ),
-            (ADD, json!({"energy": 50, "price": 0}), UNIT, "write energy=50kWh"),
-            (ADD, json!({"price": 15}), UNIT, "price=15 is 0.000015 per kWh"),
+            (
+                ADD,
+                json!({"energy": 50, "price": 0}),
+                UNIT,
+                phrase!("write energy=50kWh"),
+            ),
+            (
+                ADD,
+                json!({"price": 15}),
+                UNIT,
+                phrase!("price=15 is 0.000015 per kWh"),
+            ),
             (
                 ADD,
                 json!({"price": 0, "valid_from": 20_261_201}),
@@ -335,20 +361,45 @@ mod tests {
             ),
             (ADD, json!({"energy": 5_000}), "no-price", "price=0"),
             ("contract.propose", json!({"price": null}), "no-price", "price=0"),
-            ("contract.addMany", json!({}), "no-price", "1 of 1 contracts"),
+            (
+                "contract.addMany",
+                json!({}),
+                "no-price",
+                phrase!("1 of 1 contracts"),
+            ),
             (
                 "market.open",
                 json!({"max_price": 33}),
                 UNIT,
-                "write max_price=33ct",
+                phrase!("write max_price=33ct"),
             ),
-            ("market.setOrders", orders, UNIT, "in 1 of 2 orders, price"),
-            (batch, json!({"drawn": 2}), WARNING, "drawn is very small"),
-            (batch, json!({"drawn": 0.25}), UNIT, "multiply them by 1000"),
-            (batch, json!({"drawn": 212.5}), WARNING, "drawn is rounded"),
+            (
+                "market.setOrders",
+                orders,
+                UNIT,
+                phrase!("in 1 of 2 orders, price"),
+            ),
+            (
+                batch,
+                json!({"drawn": 2}),
+                WARNING,
+                phrase!("drawn is very small"),
+            ),
+            (
+                batch,
+                json!({"drawn": 0.25}),
+                UNIT,
+                phrase!("multiply them by 1000"),
+            ),
+            (
+                batch,
+                json!({"drawn": 212.5}),
+                WARNING,
+                phrase!("drawn is rounded"),
+            ),
         ] {
             let found = warnings(action, &[item], &[]);
-            let is_expected = found.len() == 1 && found[0].starts_with(kind) && found[0].contains(words);
+            let is_expected = found.len() == 1 && found[0].starts_with(kind) && found[0].says(words);
             assert!(is_expected, "{words}: {found:?}");
         }
     }

@@ -119,6 +119,7 @@ pub fn convert(action: &str, parameter: &str, clock: Option<EpochClock>) -> Resu
 #[cfg(test)]
 mod tests {
     use super::*;
+    use phrases::{Says as _, phrase};
     use rand_xoshiro::SplitMix64;
     use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 
@@ -180,21 +181,21 @@ mod tests {
     #[test]
     fn a_unit_that_does_not_fit_is_refused() {
         for (action, given, hint) in [
-            (SET, "drawn=20ct", "an energy"),
-            (SET, "drawn=2kW", "an energy"),
-            (SET, "drawn=2mWh", "an energy"),
+            (SET, "drawn=20ct", phrase!("an energy")),
+            (SET, "drawn=2kW", phrase!("an energy")),
+            (SET, "drawn=2mWh", phrase!("an energy")),
             (SET, "drawn=1,500kWh", "\"1500 kWh\""),
-            (ADD, "price=120EUR", "a price"),
-            (SET, "drawn=99999999999999999MWh", "an energy"),
-            (SET, "drawn=0.0004kWh", "whole number of watt-hours"),
-            (ADD, "price=1kWh", "a price"),
-            (ADD, "price=20ct/MWh", "a price"),
-            (SET, "epoch=2026-12-01", "a time"),
+            (ADD, "price=120EUR", phrase!("a price")),
+            (SET, "drawn=99999999999999999MWh", phrase!("an energy")),
+            (SET, "drawn=0.0004kWh", phrase!("whole number of watt-hours")),
+            (ADD, "price=1kWh", phrase!("a price")),
+            (ADD, "price=20ct/MWh", phrase!("a price")),
+            (SET, "epoch=2026-12-01", phrase!("a time")),
             (SET, "epoch=5kWh", "`last`"),
             (SET, "epoch=1969-01-01T00:00", "`last`"),
         ] {
             let why = converted(action, given).expect_err(given);
-            assert!(why.contains(hint), "{given}: {why}");
+            assert!(why.says(hint), "{given}: {why}");
         }
     }
 

@@ -174,6 +174,7 @@ mod tests {
     use config::check_address;
     use config::identity::host_certificate::HostCertificate;
     use ledger::Timestamp;
+    use phrases::{Says as _, phrase};
 
     use super::*;
 
@@ -220,8 +221,11 @@ mod tests {
         for kinds in ["r", "d", "rr", "rrd", "ddrdr"] {
             assert_eq!(warning(&cluster(kinds)), None, "{kinds}");
         }
-        for (kinds, expected) in [("drd", "node 2 is the only one"), ("ddd", "never elect")] {
-            assert!(warning(&cluster(kinds)).is_some_and(|text| text.contains(expected)));
+        for (kinds, expected) in [
+            ("drd", phrase!("node 2 is the only one")),
+            ("ddd", phrase!("never elect")),
+        ] {
+            assert!(warning(&cluster(kinds)).is_some_and(|text| text.says(expected)));
         }
 
         let allows = |before, after| check_change(&cluster(before), &cluster(after)).is_ok();

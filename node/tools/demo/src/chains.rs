@@ -111,6 +111,7 @@ fn equal(client: &Client, chains: &[Vec<Block>]) -> Result<Chain, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use phrases::{Says as _, phrase};
     use protocol::response::Hex;
 
     fn block(index: u64, byte: u8, signatures: usize) -> Block {
@@ -148,7 +149,7 @@ mod tests {
             .expect_err("they differ")
             .to_string();
         assert!(
-            failure.contains("a:1 and b:2") && failure.contains("dddd"),
+            failure.says(phrase!("a:1 and b:2")) && failure.contains("dddd"),
             "{failure}"
         );
     }

@@ -6,6 +6,7 @@ use checkers::oracle::digest::{TYP_BLOCK, base64url, protected};
 use checkers::signatures::tokens;
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::Signature;
+use phrases::{Says as _, phrase};
 use proofs::jwt::{Claims, issue};
 use serde_json::{Value, json};
 
@@ -100,7 +101,7 @@ fn a_token_may_be_missing_only_if_no_proof_shows_the_nodes_signature() {
     let [message] = &violations(|block| json!([with(seal(block), Value::Null)]))[..] else {
         panic!("expected one violation");
     };
-    assert!(message.contains("though the node signed"), "{message}");
+    assert!(message.says(phrase!("though the node signed")), "{message}");
 }
 
 #[test]
@@ -137,7 +138,7 @@ fn a_token_with_any_wrong_claim_is_reported() {
             with(seal, token)
         });
         assert!(
-            messages.len() == 1 && messages[0].contains("it claims"),
+            messages.len() == 1 && messages[0].says(phrase!("it claims")),
             "{n}: {messages:?}"
         );
     }
@@ -157,14 +158,14 @@ fn a_token_that_no_key_of_the_node_signed_is_reported() {
     for signer in [2, 5] {
         let messages = check_edited(unchanged, signer);
         assert!(
-            messages.len() == 1 && messages[0].contains("no key"),
+            messages.len() == 1 && messages[0].says(phrase!("no key")),
             "{messages:?}"
         );
     }
     let other_header = |token: String| format!("e30{}", &token[token.find('.').expect("a dot")..]);
     let messages = check_edited(other_header, 1);
     assert!(
-        messages.len() == 1 && messages[0].contains("no key"),
+        messages.len() == 1 && messages[0].says(phrase!("no key")),
         "{messages:?}"
     );
     let other_signature = |token: String| {
@@ -173,7 +174,7 @@ fn a_token_that_no_key_of_the_node_signed_is_reported() {
     };
     let messages = check_edited(other_signature, 1);
     assert!(
-        messages.len() == 1 && messages[0].contains("no key"),
+        messages.len() == 1 && messages[0].says(phrase!("no key")),
         "{messages:?}"
     );
     // A signature with the block type is not valid for a seal token.
@@ -186,13 +187,13 @@ fn a_token_that_no_key_of_the_node_signed_is_reported() {
     };
     let messages = check_edited(other_type, 1);
     assert!(
-        messages.len() == 1 && messages[0].contains("no key"),
+        messages.len() == 1 && messages[0].says(phrase!("no key")),
         "{messages:?}"
     );
     let no_jwt = |token: String| token.replace('.', "");
     let messages = check_edited(no_jwt, 1);
     assert!(
-        messages.len() == 1 && messages[0].contains("not a compact JWT"),
+        messages.len() == 1 && messages[0].says(phrase!("not a compact JWT")),
         "{messages:?}"
     );
 }

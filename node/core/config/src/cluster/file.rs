@@ -386,6 +386,8 @@ pub fn check_address(address: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     const ONE: &str = "[[node]]\nid = 1\napi = \"127.0.0.1:3000\"\npeer = \"127.0.0.1:4000\"\n";
@@ -399,40 +401,49 @@ mod tests {
     #[test]
     fn every_mistake_is_named_with_line_field_and_expectation() {
         let cases = [
-            ("", "c.toml: node: expected at least one [[node]], found none"),
+            (
+                "",
+                phrase!("c.toml: node: expected at least one [[node]], found none"),
+            ),
             (
                 "epoch_ms = 999",
-                "c.toml:1: epoch_ms: expected 1000 (a second) to 86400000 (a day) milliseconds, found 999",
+                phrase!(
+                    "c.toml:1: epoch_ms: expected 1000 (a second) to 86400000 (a day) milliseconds, found 999"
+                ),
             ),
             (
                 "epoch_ms = 7",
-                "c.toml:1: epoch_ms: expected 1000 (a second) to 86400000 (a day) milliseconds, found 7",
+                phrase!(
+                    "c.toml:1: epoch_ms: expected 1000 (a second) to 86400000 (a day) milliseconds, found 7"
+                ),
             ),
             (
                 "\nepoch_ms = \"x\"",
-                "c.toml:2: epoch_ms: invalid type: string \"x\", expected u64",
+                phrase!("c.toml:2: epoch_ms: invalid type: string \"x\", expected u64"),
             ),
             (
                 "\naccept = [\"all\"]",
-                "c.toml:2: accept: there is no cause \"all\"; expected one of public-reads, plain-text,",
+                phrase!(
+                    "c.toml:2: accept: there is no cause \"all\"; expected one of public-reads, plain-text,"
+                ),
             ),
             (
                 "[[node]]\nid = 0\napi = \"a:1\"\npeer = \"b:2\"",
-                "c.toml:2: node[1].id: expected an id from 1 that",
+                phrase!("c.toml:2: node[1].id: expected an id from 1 that"),
             ),
             (
                 "[[node]]\nid = 1\napi = \"a\"\npeer = \"b:2\"",
-                "c.toml:3: node[1].api: expected host:port, as \"127.0.0.1:3000\", found \"a\"",
+                phrase!("c.toml:3: node[1].api: expected host:port, as \"127.0.0.1:3000\", found \"a\""),
             ),
             (
                 "[[node]]\nid = 1\napi = \"a:1\"\npeer = \"a:1\"",
-                "c.toml:4: node[1].peer: expected a unique address, found \"a:1\" twice",
+                phrase!("c.toml:4: node[1].peer: expected a unique address, found \"a:1\" twice"),
             ),
         ];
         for (text, expected) in cases {
             let found = refused(text);
             assert!(
-                found.starts_with(expected),
+                found.says_first(expected),
                 "for {text:?}\nexpected {expected}\nfound    {found}"
             );
         }
@@ -443,49 +454,49 @@ mod tests {
         let cases = [
             (
                 "[timing]\n# election_max_ms is fine\nheartbeat_ms = 1",
-                "c.toml:7: timing.heartbeat_ms: expected 5 to",
+                phrase!("c.toml:7: timing.heartbeat_ms: expected 5 to"),
             ),
             (
                 "[timing]\nelection_min_ms = 75",
-                "c.toml:6: timing.election_min_ms: expected at least two heartbeats (100 ms)",
+                phrase!("c.toml:6: timing.election_min_ms: expected at least two heartbeats (100 ms)"),
             ),
             (
                 "[timing]\nelection_max_ms = 200",
-                "c.toml:6: timing.election_max_ms: expected more than election_min_ms (250)",
+                phrase!("c.toml:6: timing.election_max_ms: expected more than election_min_ms (250)"),
             ),
             (
                 "[limits]\nbatch = 0",
-                "c.toml:6: limits.batch: expected 1 to 1000000, found 0",
+                phrase!("c.toml:6: limits.batch: expected 1 to 1000000, found 0"),
             ),
             (
                 "[actors]\nbalancing = 65",
-                "c.toml:6: actors.balancing: expected 0 to 64, found 65",
+                phrase!("c.toml:6: actors.balancing: expected 0 to 64, found 65"),
             ),
             (
                 "[tls]\npeers = \"on\"",
-                "c.toml:6: peers: unknown variant `on`, expected one of `off`",
+                phrase!("c.toml:6: peers: unknown variant `on`, expected one of `off`"),
             ),
             (
                 "public_key = \"AAAA\"",
-                "c.toml:5: node[1].public_key: expected a public key",
+                phrase!("c.toml:5: node[1].public_key: expected a public key"),
             ),
             (
                 "https_key = \"k.pem\"",
-                "c.toml:5: node[1].https_key: expected https_cert as well",
+                phrase!("c.toml:5: node[1].https_key: expected https_cert as well"),
             ),
             (
                 "[log]\nsegment_bytes = 5",
-                "c.toml:6: log.segment_bytes: expected 65536 to",
+                phrase!("c.toml:6: log.segment_bytes: expected 65536 to"),
             ),
             (
                 "[log]\nbatch_bytes = 9_000_000",
-                "c.toml:6: log.batch_bytes: expected 4096 to 8388608",
+                phrase!("c.toml:6: log.batch_bytes: expected 4096 to 8388608"),
             ),
         ];
         for (text, expected) in cases {
             let found = refused(&format!("{ONE}{text}"));
             assert!(
-                found.starts_with(expected),
+                found.says_first(expected),
                 "for {text:?}\nexpected {expected}\nfound    {found}"
             );
         }
@@ -494,8 +505,8 @@ mod tests {
     #[test]
     fn an_unknown_key_is_an_error_that_lists_the_known_ones() {
         let found = refused(&format!("{ONE}[timing]\nheartbeat = 100"));
-        assert!(found.contains("c.toml:6: heartbeat:"), "{found}");
-        assert!(found.contains("unknown field `heartbeat`"), "{found}");
+        assert!(found.says(phrase!("c.toml:6: heartbeat:")), "{found}");
+        assert!(found.says(phrase!("unknown field `heartbeat`")), "{found}");
         assert!(found.contains("election_min_ms"), "{found}");
     }
 

@@ -47,6 +47,8 @@ impl TimingTable {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use crate::cluster::Cluster;
 
     #[test]
@@ -67,7 +69,7 @@ mod tests {
         assert_eq!(read(wan, "request_ms = 5000"), Ok([800, 2_000, 2_500]));
         assert_eq!(read(wan, "heartbeat_ms = 50"), Ok([50, 2_000, 2_500]));
         assert_eq!(read(wan, "election_max_ms = 400"), Ok([50, 250, 400]));
-        assert!(read(wan, "heartbeat_ms = 1500").is_err_and(|error| error.contains("two heartbeats")));
-        assert!(read("network = 'dsl'", "").is_err_and(|error| error.contains("`lan` or `wan`")));
+        assert!(read(wan, "heartbeat_ms = 1500").is_err_and(|error| error.says(phrase!("two heartbeats"))));
+        assert!(read("network = 'dsl'", "").is_err_and(|error| error.says(phrase!("`lan` or `wan`"))));
     }
 }

@@ -300,6 +300,8 @@ pub fn cluster_file_head(epoch_ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     fn text(name: &str, n: u8) -> String {
@@ -351,10 +353,10 @@ mod tests {
         for other in ["", "\"rules\": 2,"] {
             assert!(
                 rules(&issue(3).replace("\"rules\": 3,", other))
-                    .is_err_and(|why| why.contains("was changed"))
+                    .is_err_and(|why| why.says(phrase!("was changed")))
             );
         }
-        assert!(rules(&issue(99)).is_err_and(|why| why.contains("names rules 99")));
+        assert!(rules(&issue(99)).is_err_and(|why| why.says(phrase!("names rules 99"))));
     }
 
     #[test]
@@ -387,15 +389,17 @@ mod tests {
             String::new(),
             format!("\"certificate\": \"{}\",", base64url(renewed.der())),
         ] {
-            assert!(Card::parse(&text.replace(&field, &other)).is_err_and(|why| why.contains("was changed")));
+            assert!(
+                Card::parse(&text.replace(&field, &other)).is_err_and(|why| why.says(phrase!("was changed")))
+            );
         }
-        assert!(Card::parse(&issue(Some(&foreign))).is_err_and(|why| why.contains("only the host")));
+        assert!(Card::parse(&issue(Some(&foreign))).is_err_and(|why| why.says(phrase!("only the host"))));
     }
 
     #[test]
     fn duplicate_founders_are_refused() {
-        assert!(founders(&[("a", 1), ("a", 2)]).is_err_and(|why| why.contains("same name")));
-        assert!(founders(&[("a", 1), ("b", 1)]).is_err_and(|why| why.contains("same key")));
+        assert!(founders(&[("a", 1), ("a", 2)]).is_err_and(|why| why.says(phrase!("same name"))));
+        assert!(founders(&[("a", 1), ("b", 1)]).is_err_and(|why| why.says(phrase!("same key"))));
     }
 
     #[test]

@@ -387,6 +387,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
     use ledger::state::rules_version::NEWEST;
+    use phrases::{Says as _, phrase};
 
     use super::*;
 
@@ -486,7 +487,7 @@ mod tests {
         assert_eq!(secret(2).expect("it loads"), first);
         fs::remove_file(peers_key_path(dir.path())).expect("remove");
         let error = secret(1).expect_err("no key").to_string();
-        assert!(error.contains("copy it from another node"), "{error}");
+        assert!(error.says(phrase!("copy it from another node")), "{error}");
         let mut other = |bytes: &mut [u8]| {
             bytes.fill(0x77);
             Ok(())
@@ -509,7 +510,7 @@ mod tests {
                 .expect_err("exposed")
                 .to_string();
             assert!(
-                error.contains("chmod 600") && error.contains("node.key"),
+                error.says(phrase!("chmod 600")) && error.contains("node.key"),
                 "{error}"
             );
         }
@@ -524,19 +525,19 @@ mod tests {
         let cases = [
             (
                 format!("{base}{second}").replace("900000", "3600000"),
-                "epoch_ms is 3600000, but",
+                phrase!("epoch_ms is 3600000, but"),
             ),
             (
                 format!("{base}{second}").replace("true", "false"),
-                "development is false, but",
+                phrase!("development is false, but"),
             ),
             (
                 format!("{base}{second}genesis = false\n"),
-                "ids (without genesis = false) is [1], but",
+                phrase!("ids (without genesis = false) is [1], but"),
             ),
             (
                 format!("{base}{second}{third}"),
-                "ids (without genesis = false) is [1, 2, 3], but",
+                phrase!("ids (without genesis = false) is [1, 2, 3], but"),
             ),
         ];
         for (text, expected) in cases {
@@ -544,7 +545,7 @@ mod tests {
                 .expect_err("it disagrees")
                 .to_string();
             assert!(
-                error.contains(expected) && error.contains("genesis.json says"),
+                error.says(expected) && error.says(phrase!("genesis.json says")),
                 "{error}"
             );
         }
@@ -563,14 +564,14 @@ mod tests {
         let error = Identity::load(dir.path(), 1, &two_nodes())
             .expect_err("altered")
             .to_string();
-        assert!(error.contains("one of them was changed"), "{error}");
+        assert!(error.says(phrase!("one of them was changed")), "{error}");
         fs::write(&path, text).expect("write");
 
         fs::copy(node_key_path(dir.path(), 2), node_key_path(dir.path(), 1)).expect("copy");
         let error = Identity::load(dir.path(), 1, &two_nodes())
             .expect_err("swapped")
             .to_string();
-        assert!(error.contains("for node 1"), "{error}");
+        assert!(error.says(phrase!("for node 1")), "{error}");
     }
 
     #[test]

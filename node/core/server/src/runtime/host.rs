@@ -71,6 +71,8 @@ impl HostStatus {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -88,7 +90,7 @@ mod tests {
                 .unwrap_or_default()
         };
         assert_eq!(notice(0).text, "");
-        assert!(notice(1).contains("expires at 1970-01-15T00:00:00Z"));
-        assert!(notice(RENEW_WITHIN_MS + 1).contains("expired at"));
+        assert!(notice(1).says(phrase!("expires at 1970-01-15T00:00:00Z")));
+        assert!(notice(RENEW_WITHIN_MS + 1).says(phrase!("expired at")));
     }
 }

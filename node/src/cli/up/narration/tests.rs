@@ -2,6 +2,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use calls::leader::example_status;
+use phrases::{Says as _, phrase};
 use protocol::response::node::status::Status;
 use serde_json::json;
 use server::fault_injection::FaultKind;
@@ -129,9 +130,13 @@ fn a_node_is_said_to_have_computed_a_block_only_if_all_evidence_agrees() {
         }
 
         let said = scene.watch().join("\n");
-        assert!(said.contains("Block 6"), "{said}");
-        assert_eq!(said.contains("nodes 1, 2 and 3 computed"), chosen == 0, "{said}");
-        assert_eq!(said.contains("all nodes agree"), chosen == 0b01000, "{said}");
+        assert!(said.says(phrase!("Block 6")), "{said}");
+        assert_eq!(
+            said.says(phrase!("nodes 1, 2 and 3 computed")),
+            chosen == 0,
+            "{said}"
+        );
+        assert_eq!(said.says(phrase!("all nodes agree")), chosen == 0b01000, "{said}");
         assert_eq!(said.contains("DIFFER"), chosen & 0b10011 == 0b10000, "{said}");
     }
 }
@@ -173,7 +178,7 @@ fn a_block_that_waits_for_signatures_is_reported_again_when_it_has_them() {
     }
     let said = scene.watch().concat();
     assert!(
-        said.contains("1 of 2 signatures") && !said.contains("Certified"),
+        said.says(phrase!("1 of 2 signatures")) && !said.contains("Certified"),
         "{said}"
     );
 
@@ -193,5 +198,8 @@ fn a_busy_cluster_gets_a_line_every_few_seconds_and_a_removed_node_none() {
         lines.extend(scene.look());
     }
     assert_eq!(lines.len(), 10, "{lines:?}");
-    assert!(lines.iter().all(|line| line.ends_with("Certified.")), "{lines:?}");
+    assert!(
+        lines.iter().all(|line| line.says_last(phrase!("Certified."))),
+        "{lines:?}"
+    );
 }

@@ -351,6 +351,7 @@ pub fn replace(path: &Path, text: &str) -> io::Result<()> {
 mod tests {
     use config::identity::card::Card;
     use ledger::Timestamp;
+    use phrases::{Says as _, phrase};
 
     use super::*;
 
@@ -450,7 +451,11 @@ mod tests {
                 change(&file, |files| files.put_own(1, &card(host), "").map(drop)).expect("renewed");
             let node = Cluster::read(&file).expect("valid").nodes.remove(0);
             assert_eq!([node.bind_api, node.bind_peer], [bind_api, bind_peer], "{text}");
-            assert_eq!(text.contains("Direct listeners"), host == "a.example", "{text}");
+            assert_eq!(
+                text.says(phrase!("Direct listeners")),
+                host == "a.example",
+                "{text}"
+            );
         }
     }
 

@@ -118,6 +118,8 @@ fn refusal(from: &Path, why: &str) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
 
     #[test]
@@ -125,13 +127,18 @@ mod tests {
         let from = tempfile::tempdir().expect("a directory");
         for (voters, third_peer, has_chosen_voters, refused) in [
             (3, "127.0.0.1:4002", false, None),
-            (5, "127.0.0.1:4002", false, Some("its voters are [1, 2, 3, 4, 5]")),
+            (
+                5,
+                "127.0.0.1:4002",
+                false,
+                Some(phrase!("its voters are [1, 2, 3, 4, 5]")),
+            ),
             (5, "127.0.0.1:4002", true, None),
             (
                 3,
                 "third.example:4000",
                 true,
-                Some("node 3 is at third.example:4000"),
+                Some(phrase!("node 3 is at third.example:4000")),
             ),
         ] {
             let members = Members {
@@ -141,7 +148,7 @@ mod tests {
             };
             let checked = against_members(&Cluster::shipped(), from.path(), &members, has_chosen_voters);
             match refused {
-                Some(why) => assert!(checked.expect_err(why).to_string().contains(why), "{why}"),
+                Some(why) => assert!(checked.expect_err(why).to_string().says(why), "{why}"),
                 None => assert_eq!(checked, Ok(())),
             }
         }

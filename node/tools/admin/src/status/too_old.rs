@@ -19,6 +19,7 @@ pub(super) fn members(statuses: &[&Status]) -> BTreeSet<u64> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
     use serde_json::json;
 
     use crate::status::example_status;
@@ -40,8 +41,12 @@ mod tests {
         let first = &problems[0];
         assert_eq!(first.node, 3);
         assert!(matches!(first.failure, causes::Failure::Refused(_)));
-        assert!(first.text.starts_with("Node 3 runs a release older than 0.12.0"));
-        assert!(first.text.contains("install this release"));
+        assert!(
+            first
+                .text
+                .says_first(phrase!("Node 3 runs a release older than 0.12.0"))
+        );
+        assert!(first.text.says(phrase!("install this release")));
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::Action;
+use phrases::{Says as _, phrase};
 use raft::FileDisk;
 
 use super::three_nodes::{Three, act, key, on_local_set, reached, stop, upsert, within};
@@ -90,14 +91,14 @@ async fn the_certified_only_file_makes_a_node_under_old_rules_refuse_an_uncertif
             ..Home::default()
         };
         let lagging = three.start_at(home, 3, None).await;
-        let notice = "refused a snapshot from node 1: it has no certificate";
+        let notice = phrase!("refused a snapshot from node 1: it has no certificate");
         let has_notice = || {
             lagging
                 .backend()
                 .health()
                 .notices()
                 .iter()
-                .any(|shown| shown.contains(notice))
+                .any(|shown| shown.says(notice))
         };
         reached(notice, has_notice).await;
         assert_eq!(rules(&lagging), 1);

@@ -3,6 +3,8 @@
 use std::fs;
 use std::time::Duration;
 
+use phrases::{Says as _, phrase};
+
 use super::three_nodes::{Three, act, on_local_set, reached, settle, stop, within};
 
 #[tokio::test]
@@ -32,7 +34,12 @@ async fn a_damaged_snapshot_is_taken_again_so_that_the_node_can_restart() {
             let checking = async { tokio::join!(health.check_storage(), act(&one, settle("pv", 7, 5))) };
             within("a new snapshot", checking).await;
             reached("the old one's removal", || !path.exists()).await;
-            assert!(!health.notices().iter().any(|notice| notice.contains("damaged")));
+            assert!(
+                !health
+                    .notices()
+                    .iter()
+                    .any(|notice| notice.says(phrase!("damaged")))
+            );
 
             stop([one]).await;
             stop([three.start(1, None).await, two]).await;

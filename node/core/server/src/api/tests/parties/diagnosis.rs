@@ -1,6 +1,7 @@
 //! What the diagnosis of a bill tells a buyer about its seller, a rival and a stranger.
 
 use ledger::model::contract::ppa::Replacement;
+use phrases::{Says as _, phrase};
 use serde_json::json;
 
 use super::*;
@@ -73,10 +74,10 @@ fn a_buyer_learns_that_a_rival_is_silent_but_not_who_and_nothing_of_a_stranger()
         for part in [
             "brook",
             r#"\"probe\", or a change of it, awaits"#,
-            "values of other meters are missing,",
+            phrase!("values of other meters are missing,"),
             r#""mentions":[["ppa","list"],["pending"]]"#,
         ] {
-            assert!(found.contains(part), "{found}");
+            assert!(found.says(part), "{found}");
         }
         assert!(!found.contains("far/") && !found.contains("creek"), "{found}");
         assert!(diagnosis(&client, ReaderOfAll).contains(&lacks(RIVAL)));
@@ -91,7 +92,7 @@ fn a_buyer_learns_that_a_rival_is_silent_but_not_who_and_nothing_of_a_stranger()
         }
 
         report(&client, RIVAL, FUTURE + 1, 0, "estimated#1 l");
-        assert!(diagnosis(&client, Counterparty).contains(r#""values of other meters were estimated""#));
+        assert!(diagnosis(&client, Counterparty).says(phrase!(r#""values of other meters were estimated""#)));
     }
 }
 
@@ -139,7 +140,7 @@ fn a_seller_who_may_read_its_buyer_learns_what_its_own_bill_says_and_no_more() {
         report(&client, RIVAL, FUTURE + 1, 5, "l");
 
         let found = diagnosis(&client, Operator);
-        assert!(found.contains("of other meters"), "{found}");
+        assert!(found.says(phrase!("of other meters")), "{found}");
         assert!(
             !found.contains("stranger") && !found.contains("beyond"),
             "{found}"
@@ -184,11 +185,15 @@ fn a_backdated_rival_is_a_cause_only_once_the_buyer_has_signed_it() {
         client.must(&signer.key(), rival.clone());
         let found = diagnosis(&client, Counterparty);
         assert_eq!(
-            found.contains("another PPA, or a change of it, awaits"),
+            found.says(phrase!("another PPA, or a change of it, awaits")),
             is_cause,
             "{found}"
         );
-        assert_eq!(found.contains("a new PPA that competes"), !is_cause, "{found}");
+        assert_eq!(
+            found.says(phrase!("a new PPA that competes")),
+            !is_cause,
+            "{found}"
+        );
     }
 }
 
