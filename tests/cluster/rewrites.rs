@@ -164,7 +164,7 @@ impl Trade {
         let (_, query) = manual.split_once("duckdb.sql(\"\"\"").expect("the query");
         let (query, _) = query.split_once("\"\"\"").expect("its end");
 
-        let script = "import duckdb, sys; print(duckdb.sql(sys.argv[1]).sum('energy_wh').fetchone()[0])";
+        let script = "import duckdb, sys; print(duckdb.sql(sys.argv[1]).sum('energy_wh').fetchall()[0][0])";
         let mut command = Command::new(python());
         command
             .args(["-c", script, query])

@@ -79,6 +79,7 @@ pub const STATES: &[&str] = &[
     "an epoch archived",
     "an epoch archived in a compact table",
     "an epoch archived in a group",
+    "an epoch of a group archived again",
     "an epoch sealed by the leader itself",
     "an older revision of orders refused",
     "an order after the gate refused",

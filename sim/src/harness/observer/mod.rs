@@ -415,8 +415,8 @@ impl Observer {
             ("an archived group written again", now.rewrites, before.rewrites),
             (
                 "an epoch of a group archived again",
-                now.supplements,
-                before.supplements,
+                now.supplements + now.rewrites,
+                before.supplements + before.rewrites,
             ),
             ("entries waited for the archive", now.waits, before.waits),
             ("a damaged archive file fetched again", now.mended, before.mended),
