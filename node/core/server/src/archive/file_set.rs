@@ -24,6 +24,21 @@ use super::source::attachment;
 /// The contents of files, by their SHA-256.
 type Contents = BTreeMap<Digest, Bytes>;
 
+/// Says that the epoch with this number is archived with this digest, in exactly these files. Without the
+/// digest, the files could be those of another version of the epoch.
+pub(crate) type FileClaim = (u64, Option<[u8; 32]>, Vec<Attachment>);
+
+/// Whether a claim holds for this ledger.
+pub(crate) fn confirms(ledger: &Ledger, (epoch, digest, files): &FileClaim) -> bool {
+    let archived = Epoch::new(*epoch)
+        .ok()
+        .and_then(|epoch| ledger.archived_epoch(epoch));
+    let Some((own_files, Some(own_digest))) = archived else {
+        return false;
+    };
+    *digest == Some(own_digest.0) && own_files.iter().map(attachment).eq(files.iter().cloned())
+}
+
 /// The files of a group with its supplements, or of one epoch without a group.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct FileSet {
@@ -85,9 +100,9 @@ impl FileSet {
             .collect()
     }
 
-    /// The archived epochs that differ from those of an `earlier` state of this group, each with all its files.
-    /// `None` unless both sets have the same group.
-    pub(crate) fn changes_since(&self, earlier: &FileSet) -> Option<Vec<(Epoch, Vec<Attachment>)>> {
+    /// The archived epochs that differ from those of an `earlier` state of this group. `None` unless both
+    /// sets have the same group.
+    pub(crate) fn changes_since(&self, earlier: &FileSet) -> Option<Vec<FileClaim>> {
         if self.group.is_empty() || self.group != earlier.group || self.epochs.len() != earlier.epochs.len() {
             return None;
         }
@@ -99,7 +114,8 @@ impl FileSet {
             }
             if stored.is_archived && stored != before {
                 let files = self.group.iter().chain(&stored.own).map(attachment);
-                changes.push((stored.epoch, files.collect()));
+                let digest = stored.digest.map(|digest| digest.0);
+                changes.push((stored.epoch.get(), digest, files.collect()));
             }
         }
         Some(changes)

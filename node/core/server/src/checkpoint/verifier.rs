@@ -10,12 +10,12 @@ use futures::future::join_all;
 use ledger::checkpoint::Anchor;
 use ledger::{Digest, Epoch, Ledger, NodeId};
 use parking_lot::{Mutex, RwLock};
-use raft::{Attachment, BoxFuture, Disk, Offer, Position, Replica, SnapshotVerifier, VerifyError, is_quorum};
+use raft::{BoxFuture, Disk, Offer, Position, Replica, SnapshotVerifier, VerifyError, is_quorum};
 
 use super::files::{Known, check_files, run_check};
 use super::snapshot::Snapshot;
 use crate::archive::attachment;
-use crate::archive::file_set::FileSet;
+use crate::archive::file_set::{FileClaim, FileSet};
 use crate::audit::kept_log::KeptLog;
 use crate::gateway::peer_protocol::{self, Request, Response};
 use crate::keys::last_signed;
@@ -182,7 +182,8 @@ impl Verifier {
     }
 
     /// A group with a lost file can't be read, and so its supplements can't be checked. Such a set counts as
-    /// `known` if a majority of the voters uses the same files, which is as good as their certificate.
+    /// `known` if a majority of the voters has the same epochs in the same files, which is as good as their
+    /// certificate.
     async fn add_vouched_sets(
         &self,
         known: &mut BTreeMap<Epoch, FileSet>,
@@ -203,16 +204,15 @@ impl Verifier {
         }
     }
 
-    /// Whether a majority of a snapshot's voters has archived each of these epochs in these files.
-    async fn is_vouched_for(&self, epochs: Vec<(Epoch, Vec<Attachment>)>, position: &Position) -> bool {
-        if epochs.is_empty() {
+    /// Whether a majority of a snapshot's voters confirms all these claims.
+    async fn is_vouched_for(&self, claims: Vec<FileClaim>, position: &Position) -> bool {
+        if claims.is_empty() {
             return true;
         }
         let Some(replica) = self.local.replica() else {
             return false;
         };
 
-        let claims = Vec::from_iter(epochs.into_iter().map(|(epoch, files)| (epoch.get(), files)));
         let mut voters = BTreeSet::from_iter(position.voters().iter().flatten().copied());
         voters.remove(&self.local.node);
         let asking = voters

@@ -8,8 +8,8 @@ use std::sync::{Arc, OnceLock, Weak};
 use bytes::Bytes;
 use ledger::base::canonical::Canonical;
 use ledger::log::block::Attestation;
-use ledger::{Envelope, Epoch, Ledger, Refusal};
-use raft::{Attachment, BoxFuture, ReadError, Replica, Service};
+use ledger::{Envelope, Refusal};
+use raft::{BoxFuture, ReadError, Replica, Service};
 use tokio::sync::{Mutex, mpsc, oneshot};
 
 use super::admission::archive_budget;
@@ -20,7 +20,7 @@ use super::offer::{NotProposed, Offer};
 use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
 use super::{Gateway, Inner, membership_check};
-use crate::archive::attachment;
+use crate::archive::file_set;
 use crate::backend::{Backend, RequestError};
 use crate::bill::{Caveats, Findings, Query};
 use crate::billing::Claim;
@@ -340,22 +340,10 @@ impl PeerService {
             },
             Request::UsesFiles(claims) => {
                 let ledger = self.view.read_original().await;
-                Response::UsesFiles(
-                    claims
-                        .iter()
-                        .all(|(epoch, files)| uses_files(&ledger, *epoch, files)),
-                )
+                Response::UsesFiles(claims.iter().all(|claim| file_set::confirms(&ledger, claim)))
             }
         }
     }
-}
-
-/// Whether a ledger has archived an epoch in exactly these files.
-fn uses_files(ledger: &Ledger, epoch: u64, files: &[Attachment]) -> bool {
-    let archived = Epoch::new(epoch)
-        .ok()
-        .and_then(|epoch| ledger.archived_epoch(epoch));
-    archived.is_some_and(|(own, _)| own.iter().map(attachment).eq(files.iter().cloned()))
 }
 
 /// The response to a peer's proposal.

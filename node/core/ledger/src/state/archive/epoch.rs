@@ -140,17 +140,28 @@ impl ArchivedEpoch {
         })
     }
 
-    /// Whether a later version of this epoch begins with all its statements and seals.
+    /// Whether a later version of this epoch begins with all its statements, and has just its seals up to its
+    /// newest block.
     pub(crate) fn is_beginning_of(&self, later: &ArchivedEpoch) -> bool {
         let is_same_row = |(own, other): (Row, Row)| own == other && self.label(&own) == later.label(&other);
-        let has_seal = |(asset, record, _): (u32, &SealRecord, _)| {
-            let journal = later.book.journals.get(asset);
-            journal.is_some_and(|journal| journal.seals().get(record.seal.version as usize) == Some(record))
-        };
+        let has_same_rows = self.len() <= later.len() && self.rows().zip(later.rows()).all(is_same_row);
 
-        self.len() <= later.len()
-            && self.rows().zip(later.rows()).all(is_same_row)
-            && self.borrowed_seals().all(has_seal)
+        // A version that lacked a seal of its blocks would have the extent of a complete one.
+        let mut own_seals = self.borrowed_seals();
+        let mut expected_seals = later
+            .borrowed_seals()
+            .filter(|(_, record, _)| record.index <= self.book.newest_block);
+        let has_expected_seals = expected_seals.all(|(asset, record, frontier)| {
+            own_seals
+                .next()
+                .is_some_and(|(own_asset, own_record, own_frontier)| {
+                    // Only an asset's newest seal keeps its frontier.
+                    (own_asset, own_record) == (asset, record)
+                        && (frontier.is_none() || own_frontier == frontier)
+                })
+        });
+
+        has_same_rows && has_expected_seals && own_seals.next().is_none()
     }
 
     /// The blocks whose leaves don't follow from this epoch's seals, with all their leaves.

@@ -212,20 +212,33 @@ impl Archive {
         let mut epochs = copies;
         epochs.extend(evictable.iter().cloned());
         epochs.sort_by_key(ArchivedEpoch::epoch);
+        let epochs: Arc<[ArchivedEpoch]> = epochs.into();
 
         let mut held = Vec::new();
-        let pieces = self.write_pieces(epochs.into(), &mut held).await?;
+        let pieces = self.write_pieces(Arc::clone(&epochs), &mut held).await?;
 
         let mut files_by_epoch = BTreeMap::new();
         for piece in &pieces {
-            files_by_epoch.extend(piece.epochs.iter().map(|epoch| (*epoch, &piece.files)));
+            files_by_epoch.extend(piece.epochs.iter().map(|epoch| (*epoch, piece.files.clone())));
         }
         let files = evictable
             .iter()
             .map(|archived| files_by_epoch[&archived.epoch()].clone());
         let files = files.collect();
 
-        if !raft::block_in_place(|| self.ledger.write().replace_group(old, pieces)) {
+        let replace = || {
+            let mut ledger = self.ledger.write();
+            if !ledger.replace_group(old, pieces) {
+                return false;
+            }
+
+            // The certifier hashes files from before rules 4 only once, and may be reading the old ones.
+            for archived in &*epochs {
+                ledger.add_epoch_digest(archived, &files_by_epoch[&archived.epoch()]);
+            }
+            true
+        };
+        if !raft::block_in_place(replace) {
             return Ok(false);
         }
         self.rewrites.fetch_add(1, Ordering::Relaxed);

@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use ledger::checkpoint::DigestCache;
+use ledger::state::archive::{ArchivedEpoch, BlockLeaves};
 use ledger::state::ledger::Piece;
 use ledger::{Action, Body, Digest, Ledger};
 
 use super::compact::compact_node;
 use super::groups::{Node, check_files};
-use super::{epoch, key, seal, settle, settle_many};
+use super::{decode, epoch, key, seal, settle, settle_many};
+use crate::archive::file_set::{FileSet, confirms};
 
 const RULES: u32 = 6;
 
@@ -285,6 +287,75 @@ async fn rows_that_differ_from_the_ledger_are_not_copied() {
         assert!(!node.is_archived(5));
         assert_eq!((node.files(), node.archive.status().rewrites), (files, 0));
     }
+}
+
+/// No digest covers the earlier version of an open epoch, which may come from a peer.
+#[tokio::test]
+async fn a_copy_of_an_open_epoch_needs_all_seals_of_its_blocks() {
+    let mut node = Node::rewriting(4);
+    node.live(4..13).await;
+    node.act(vec![settle("pv", 6, 1)]).await;
+
+    let ledger = node.archive.ledger.read();
+    let old = ledger.old_group(epoch(4)).expect("a group");
+    let contents = Vec::from_iter(old.files.iter().map(|file| node.content(&file.name)));
+    let copy = decode(epoch(6), ledger.bounds(), &contents).expect("its own files");
+    let open = &old.members[2];
+    assert!(open.matches(&copy));
+
+    let rows = copy.rows().map(|row| {
+        let label = copy.label(&row).cloned();
+        (row, label)
+    });
+    let first_leaf = copy.seals().filter(|seal| seal.record.leaf == 0);
+    let partial = ArchivedEpoch::restore(
+        ledger.bounds(),
+        epoch(6),
+        rows,
+        first_leaf,
+        &copy.rest(),
+        &BlockLeaves::new(),
+    );
+    let partial = partial.expect("an epoch with open journals");
+    assert!((1..copy.seal_count()).contains(&partial.seal_count()));
+    assert!(!open.matches(&partial));
+}
+
+#[tokio::test]
+async fn a_rewrite_gives_epochs_from_before_rules_4_their_digests() {
+    let mut node = Node::small();
+    node.live(4..13).await;
+    node.book(5, 11).await;
+    node.archive().await;
+    node.restart();
+    let lacking = |node: &Node| node.archive.ledger.read().epochs_without_digest().count();
+    assert_eq!(lacking(&node), 4);
+
+    node.switch_on();
+    node.finish_upgrade();
+    node.archive().await;
+    assert_eq!((node.archive.status().rewrites, lacking(&node)), (1, 0));
+}
+
+#[tokio::test]
+async fn a_voter_vouches_for_a_supplement_only_with_the_digest_of_its_own_version() {
+    let mut node = compact_node(4);
+    node.live(4..13).await;
+    let earlier = FileSet::all(&node.archive.ledger.read());
+    node.book(5, 11).await;
+    node.archive().await;
+
+    let ledger = node.archive.ledger.read();
+    let changes = FileSet::all(&ledger)[&epoch(4)].changes_since(&earlier[&epoch(4)]);
+    let [claim] = &changes.expect("the same group")[..] else {
+        panic!("one epoch has changed");
+    };
+    assert!(confirms(&ledger, claim));
+
+    let (number, digest, files) = claim.clone();
+    assert!(!confirms(&ledger, &(number, Some([7; 32]), files.clone())));
+    assert!(!confirms(&ledger, &(number, None, files.clone())));
+    assert!(!confirms(&ledger, &(number, digest, files[..2].to_vec())));
 }
 
 #[tokio::test]

@@ -56,9 +56,9 @@ pub(crate) enum Request {
     /// Asks any voter whether it has intact files for those of these epochs that it has archived. Release
     /// 0.12.0 answers `Malformed`.
     CheckFiles(Vec<u64>),
-    /// Asks any voter whether it has archived each of these epochs in exactly these files. Release 0.12.0
-    /// answers `Malformed`.
-    UsesFiles(Vec<(u64, Vec<raft::Attachment>)>),
+    /// Asks any voter whether it has archived each of these epochs with this digest, in exactly these files.
+    /// Release 0.12.0 answers `Malformed`.
+    UsesFiles(Vec<(u64, Option<[u8; 32]>, Vec<raft::Attachment>)>),
     /// Asks any voter for the content of the files that have this epoch. It answers `Busy` if it can't send
     /// them, and release 0.12.0 answers `Malformed`.
     EpochFiles(u64),
