@@ -112,7 +112,7 @@ fn gate_apply_outlasts_the_leader() {
 
 #[test]
 fn a_jointly_founded_cluster_needs_one_grant_and_one_approval_of_a_billed_month() {
-    let parties = Parties::start("[archive]\nafter_epochs = 0\n");
+    let parties = Parties::start("[archive]\nafter_epochs = 0\ncorrectable_seals = 0\n");
     let (coop, file) = (&parties.all[0], parties.all[0].dir.join("community.toml"));
     let (treasurer, tenant) = (coop.key("work.key"), coop.key("tenant.key"));
     let run = |line: &str| coop.run(&Vec::from_iter(line.split(' ').chain(["--key", "work.key"])));

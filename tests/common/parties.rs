@@ -212,13 +212,6 @@ impl Parties {
             if peer != bound {
                 text = text.replace(&format!("{peer:?}"), &format!("{peer:?}\nbind_peer = {bound:?}"));
             }
-            // A file can't have a table twice, so these options replace the founding's.
-            if options.contains("[archive]") {
-                let table = text.find("\n[archive]\n").expect("the archive's table");
-                let nodes = text.find("[[node]]").expect("a node");
-                let end = text[..nodes].rfind("\n\n").unwrap_or(nodes - 1);
-                text.replace_range(table..end, "");
-            }
             std::fs::write(&file, text + options).expect("written");
         }
         Parties { all, dir }

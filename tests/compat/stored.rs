@@ -15,7 +15,8 @@ use crate::common::http::Request;
 use crate::common::{Cluster, Output, Plan, eventually, gridseal};
 
 /// Small files, so that a little work fills several of each kind.
-pub(crate) const OPTIONS: &str = "[log]\nsegment_bytes = 65536\n[archive]\nafter_epochs = 4\n";
+pub(crate) const OPTIONS: &str =
+    "[log]\nsegment_bytes = 65536\n[archive]\nafter_epochs = 4\ncorrectable_seals = 0\n";
 
 /// Asks a node for what it has. Linearizable reads would cost a round of messages each.
 fn ask(cluster: &Cluster, id: u64, action: &str, body: &Value) -> Value {

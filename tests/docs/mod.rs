@@ -53,7 +53,7 @@ const FIVE_NODES: &str = "## 5. Cut off two of five nodes";
 const CUSTOMERS: &str = "## Customers";
 
 /// Archives early, in groups of two epochs, for the notebooks.
-const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
+const OPTIONS: &str = "[archive]\nafter_epochs = 2\ncorrectable_seals = 0\n";
 
 #[test]
 #[ignore = "needs curl and Python: run by `.ci/run`"]

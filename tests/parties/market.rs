@@ -71,7 +71,10 @@ fn verify(party: &Party, response: &Value) -> Output {
 
 #[test]
 fn clearings_last_and_a_recovery_voids_open_books() {
-    let mut parties = Parties::found_with("[archive]\nafter_epochs = 2\n", &["--epoch-seconds=1"]);
+    let mut parties = Parties::found_with(
+        "[archive]\nafter_epochs = 2\ncorrectable_seals = 0\n",
+        &["--epoch-seconds=1"],
+    );
     start(&mut parties);
     let key = parties.all[0].key("work.key");
     for role in [Role::Operator, Role::Metering, Role::Auditor] {

@@ -380,16 +380,13 @@ fn cluster_file(case: &RunSpec, joiners: &BTreeSet<u64>) -> String {
         );
     }
 
-    let correctable_seals = case.default_correctable_seals();
     text + &match case.settings {
-        NodeSettings::Default => format!("[archive]\ncorrectable_seals = {correctable_seals}"),
+        NodeSettings::Default => String::new(),
         NodeSettings::Drawn => draw_settings(case),
         NodeSettings::Archiving => {
-            "[archive]\nafter_epochs = 0\nkeep_seals = 0\nmost_seals = 0\ncache_statements = 0".to_owned()
+            "[archive]\nafter_epochs = 0\nkeep_seals = 0\nmost_seals = 0\ncache_statements = 0\ncorrectable_seals = 0".to_owned()
         }
-        NodeSettings::Correctable => {
-            format!("[archive]\nafter_epochs = 2\ncorrectable_seals = {correctable_seals}")
-        }
+        NodeSettings::Correctable => "[archive]\nafter_epochs = 2".to_owned(),
     }
 }
 
@@ -434,7 +431,7 @@ fn draw_settings(case: &RunSpec) -> String {
     let correctable_seals = if case.parties {
         *rng.pick(&[0, 20, 50_000, 50_000])
     } else {
-        0
+        config::Archiving::default().correctable_seals
     };
 
     format!(

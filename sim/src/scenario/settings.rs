@@ -50,10 +50,7 @@ impl RunSpec {
 
         let defaults = Cluster {
             log: Log::default(),
-            archive: Archiving {
-                correctable_seals: self.default_correctable_seals(),
-                ..Archiving::default()
-            },
+            archive: Archiving::default(),
             limits: Limits::default(),
             seal: Sealing::default(),
             timing: self.timing.map_or_else(Timing::default, |own| own.0),
@@ -68,15 +65,6 @@ impl RunSpec {
             }
         }
         drawn
-    }
-
-    /// What the cluster file of a real node has if nobody edits it.
-    pub(crate) fn default_correctable_seals(&self) -> usize {
-        if self.parties {
-            Archiving::FOUNDED_CORRECTABLE_SEALS
-        } else {
-            Archiving::default().correctable_seals
-        }
     }
 }
 

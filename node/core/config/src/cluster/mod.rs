@@ -185,10 +185,6 @@ pub struct Archiving {
 }
 
 impl Archiving {
-    /// The `correctable_seals` that founding and joining write into a new cluster file: about 50 MB, or the
-    /// correction window of a few meters.
-    pub const FOUNDED_CORRECTABLE_SEALS: usize = 50_000;
-
     /// The eviction policy together with its exception for correctable days.
     pub fn archive_policy(&self) -> ArchivePolicy {
         ArchivePolicy {
@@ -236,7 +232,8 @@ impl Default for Archiving {
     fn default() -> Self {
         Self {
             after_epochs: 96,
-            correctable_seals: 0,
+            // About 50 MB, or the correction window of a few meters.
+            correctable_seals: 50_000,
             keep_seals: 150_000,
             keep_statements: 1_000_000,
             most_seals: 450_000,

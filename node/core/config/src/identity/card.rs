@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 
 use super::host_certificate::HostCertificate;
 use super::{key_x, parse_key_x, public};
-use crate::cluster::Archiving;
 
 const FORMAT: &str = "gridseal-card-v1";
 /// The rules of a card that names none.
@@ -290,11 +289,7 @@ pub fn cluster_file_head(epoch_ms: u64) -> String {
         "# A jointly founded cluster. Each party may add options of its own, such as bind_api and bind_peer for its node.\n\
          epoch_ms = {epoch_ms}\ndevelopment = false\n\
          # Timeouts for nodes at different sites. \"lan\" fails over sooner, if all nodes share a local network.\n\
-         network = \"wan\"\n\
-         \n[archive]\n\
-         # Small days stay in memory while their values may be corrected. Use the same [archive] settings on all nodes.\n\
-         correctable_seals = {}\n",
-        Archiving::FOUNDED_CORRECTABLE_SEALS
+         network = \"wan\"\n"
     )
 }
 

@@ -203,7 +203,6 @@ async fn a_day_is_archived_as_a_compact_table_before_corrections_outgrow_it() {
 #[tokio::test]
 async fn without_a_sealing_policy_no_day_waits() {
     let mut node = Node::new(Archiving::default());
-    node.archive.limits.correctable_seals = Archiving::FOUNDED_CORRECTABLE_SEALS;
     node.seal_days(2..3).await;
     assert_eq!(node.archived_layout().await, ["192-195"]);
 }
