@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use bytes::Bytes;
 use ledger::base::canonical::Canonical;
 use ledger::log::block::Attestation;
-use ledger::{Envelope, Ledger, Refusal, Signature};
+use ledger::{Envelope, Refusal, Signature};
 use raft::{BoxFuture, ReadError, Replica, Service};
 use tokio::sync::{Mutex, mpsc, oneshot};
 
