@@ -69,7 +69,7 @@ fn default_binary() -> io::Result<PathBuf> {
     if std::env::var_os("CARGO_MANIFEST_DIR").is_some_and(|package| package == env!("CARGO_MANIFEST_DIR"))
         && let Some(profile) = executable.parent()
         // Cargo's variables also reach an installed copy that a build tool or a test starts.
-        && profile.join("deps").is_dir()
+        && profile.join("build").is_dir()
         && let Some(target) = profile.parent()
     {
         let selection = ["--package", "gridseal", "--bin", "gridseal", "--release"];
