@@ -59,7 +59,7 @@ impl Node {
 }
 
 #[test]
-fn seals_share_blocks_unless_they_correct_an_archived_day() {
+fn seals_and_their_corrections_share_blocks() {
     let node = Node::start();
     node.0.wait_until_rules_are_known();
     assert_eq!(node.seal(&two_meters("0.100")).sealed_epochs, 200);
@@ -67,9 +67,9 @@ fn seals_share_blocks_unless_they_correct_an_archived_day() {
     assert!(first < 200, "{first} blocks");
 
     assert_eq!(node.seal(&two_meters("0.090")).sealed_epochs, 200);
-    // Only the first of the three days is old enough for the archive.
+    // A block stays within a day, and the file has three.
     let corrections = node.0.certified(&[1], 1).len() - first;
-    assert!((96..200).contains(&corrections), "{corrections} blocks");
+    assert!((3..20).contains(&corrections), "{corrections} blocks");
 }
 
 #[test]
