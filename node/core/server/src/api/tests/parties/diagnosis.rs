@@ -218,7 +218,10 @@ fn a_buyer_who_consents_to_a_rivals_confirmation_cannot_check_a_guess_of_its_pri
             .and_then(ledger::Digest::parse)
             .expect("a digest"),
     );
-    client.must(&FarOperator.key(), confirmation.clone());
+    // The seller's past changes too, so it consents beside the rival.
+    for signer in [FarOperator, Operator] {
+        client.must(&signer.key(), confirmation.clone());
+    }
 
     let waiting = client.read_as(Counterparty, "access.pending", &json!({})).body;
     let right_guess = confirm(offered.digest(shown["notice"].as_u64().expect("a notice")));
