@@ -24,9 +24,17 @@ const BATCH: usize = MAX_WAVE_EPOCHS;
 const MAX_UNCERTIFIED: u64 = 20_000;
 /// How long an unchanged epoch that is held or unreadable is skipped at most.
 const RETRY: Duration = Duration::from_secs(900);
+/// How long an epoch is skipped for a lost file, if this node lacks none.
+const FILE_RETRY: Duration = Duration::from_secs(15);
 
-/// Epochs for which nothing can be done at these revisions.
-type Stuck = BTreeMap<Epoch, Revision>;
+/// The epochs that are skipped for now.
+#[derive(Default)]
+struct Stuck {
+    /// Nothing can be done for them at these revisions.
+    epochs: BTreeMap<Epoch, Revision>,
+    /// Whether one of them lacked a file, here or on other voters.
+    awaits_file: bool,
+}
 
 /// Why an epoch needs a check, with the most urgent reason first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,7 +66,7 @@ impl Gateway {
     /// Runs for the life of the node. `settings` apply while the log has no sealing policy.
     /// `before_round` is called on every node, also if there is nothing to seal.
     pub(crate) async fn reseal(self, settings: Sealing, before_round: impl Fn()) {
-        let mut stuck = Stuck::new();
+        let mut stuck = Stuck::default();
         let mut retry_at = Instant::now() + RETRY;
         let mut stopping = self.inner.supervisor.stopping();
         let mut lost_files = 0;
@@ -67,8 +75,12 @@ impl Gateway {
             before_round();
             let lost_before = lost_files;
             lost_files = self.inner.archive.attachments().unrepaired();
+            // This node doesn't learn when the other voters have a file again.
+            if stuck.awaits_file && lost_files == 0 {
+                retry_at = retry_at.min(Instant::now() + FILE_RETRY);
+            }
             if Instant::now() >= retry_at || lost_files < lost_before {
-                stuck.clear();
+                stuck = Stuck::default();
                 retry_at = Instant::now() + RETRY;
             }
 
@@ -153,8 +165,12 @@ impl Gateway {
                     revisions.push(revision);
                 }
                 Some(false) if !self.inner.view.read().is_held(epoch) => {}
-                Some(false) | None => {
-                    stuck.insert(epoch, revision);
+                Some(false) => {
+                    stuck.epochs.insert(epoch, revision);
+                }
+                None => {
+                    stuck.epochs.insert(epoch, revision);
+                    stuck.awaits_file = true;
                 }
             }
         }
@@ -169,9 +185,10 @@ impl Gateway {
         for ((epoch, revision), outcome) in needed.into_iter().zip(revisions).zip(&outcomes) {
             let is_accepted = matches!(outcome, EpochOutcome::Sealed { .. });
             if !is_accepted || self.inner.view.read().is_held(epoch) {
-                stuck.insert(epoch, revision);
+                stuck.epochs.insert(epoch, revision);
             }
         }
+        stuck.awaits_file |= outcomes.contains(&EpochOutcome::FileLost);
         Ok(!outcomes.iter().any(EpochOutcome::is_refused))
     }
 
@@ -198,6 +215,7 @@ impl Gateway {
 fn next_batch(ledger: &Ledger, end: u64, stuck: &Stuck) -> Vec<Epoch> {
     let is_not_stuck = |epoch: &Epoch| {
         stuck
+            .epochs
             .get(epoch)
             .is_none_or(|known| *known != ledger.revision(*epoch))
     };
