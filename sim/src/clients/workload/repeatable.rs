@@ -26,15 +26,16 @@ fn without_version(item: &Value) -> Value {
 }
 
 /// A response body without the fields that may differ between nodes that agree: the convenience token, which
-/// each node signs itself, the current time, and a contract's note, whose advice depends on that time and on
-/// what has been sealed since.
+/// each node signs itself, the current time, and a contract's note with the commands that it mentions, whose
+/// advice depends on that time and on what has been sealed since.
 fn without_volatile_fields(body: &Value) -> Value {
     match body {
         Value::Object(fields) => {
+            let is_contract = fields.contains_key("partnerId");
             let kept = fields
                 .iter()
                 .filter(|(name, _)| !matches!(name.as_str(), "seal" | "now"))
-                .filter(|(name, _)| *name != "note" || !fields.contains_key("partnerId"));
+                .filter(|(name, _)| !(is_contract && matches!(name.as_str(), "note" | "mentions")));
             let kept = kept.map(|(name, value)| (name.clone(), without_volatile_fields(value)));
             Value::Object(kept.collect())
         }
