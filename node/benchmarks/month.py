@@ -28,6 +28,7 @@ HOMES = ("north", "south")
 PARTIES = (SELLER, *HOMES)
 ROOF = f"{SELLER}/panels"
 EPOCHS_A_DAY = 96
+CORRECTION_WINDOW = timedelta(days=90)
 
 
 def owner(meter: str) -> str:
@@ -141,6 +142,10 @@ class Month:
                 rows += (f"{meter},{at:%FT%H:%MZ},{value}" for at, value in zip(times, values, strict=True))
         (self.cluster.folder / party / "values.csv").write_text("\n".join(rows) + "\n")
 
+        if self.start < datetime.now(UTC) - CORRECTION_WINDOW:
+            # The first attempt only asks for the others' consent.
+            self.cluster.sign(party, "import values.csv", may_wait=True)
+            self.cluster.approve_pending()
         self.cluster.sign(party, "import values.csv")
         self.imported.add(party)
 
@@ -160,7 +165,8 @@ class Month:
                 left_wh -= delivered_wh
                 expected += Decimal(delivered_wh * cents) / 100_000
 
-        bill = self.cluster.sign(SELLER, f"bill {ROOF} {self.period} --wait --timeout 3600")
+        accept = "" if self.imported == set(PARTIES) else "--accept missing-values"
+        bill = self.cluster.sign(SELLER, f"bill {ROOF} {self.period} --wait --timeout 3600 {accept}")
         amounts = [Decimal(amount) for amount in re.findall(r"\d+\.\d+", bill)]
         if expected != 0 and expected not in amounts:
             sys.exit(f"the bill doesn't have the amount {expected}:\n{bill}")
