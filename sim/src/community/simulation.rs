@@ -305,7 +305,8 @@ impl<'a> Community<'a> {
         }
 
         let at_ms = simulation.world.now_ms();
-        match simulation.conclude(ending.is_certified()) {
+        // The healthy nodes' final states can be compared also without certificates.
+        match simulation.conclude(ending.epochs.is_some()) {
             Some((conclusion, mut evidence)) => {
                 for node in &cluster.roster.lock().left {
                     evidence.leave_out(
