@@ -23,7 +23,7 @@ pub use snapshots::track;
 #[doc(hidden)]
 pub use source::Position;
 
-/// Marks a string as a part of a message. It is a `&'static str`, so that it can stand in a table or a list
+/// Marks a string as a part of a message. It is a `&'static str`, so that it can be put in a table or a list
 /// beside exact values, and pass through helpers on its way to [`Says`].
 ///
 /// Variables are listed after it, as in `phrase!("node {id} is behind", id)`.

@@ -64,8 +64,8 @@ impl Ledger {
         Ok(outcome)
     }
 
-    /// Under rules 6: the salt with which a confirmation can name a proposal's terms. Whoever must consent to
-    /// that confirmation sees it, and could guess the price from the plain digest.
+    /// Under rules 6: the salt with which a confirmation can name a proposal's terms. A party that must
+    /// consent to that confirmation sees it, and could guess the price from the plain digest.
     pub fn proposal_salt(&self, id: &ContractId) -> Option<Salt> {
         let agreement = self.access.agreement(id).filter(|_| self.has_rules_6())?;
         Some(Salt::of_action(&agreement.proposal.signature))

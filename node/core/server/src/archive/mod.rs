@@ -105,7 +105,7 @@ pub(crate) struct Archive {
     rewrite_schedule: Mutex<RewriteSchedule>,
     /// The first epochs of the groups whose rewrite has failed because no peer has their old files.
     lost_groups: watch::Sender<BTreeSet<Epoch>>,
-    /// Held by whoever writes files and evicts epochs, which is nearly always the archiver.
+    /// Held by the task that writes files and evicts epochs, which is nearly always the archiver.
     writing: tokio::sync::Mutex<()>,
     compact_tables: CompactCache,
     /// Cached energy exchanges. Charts request them repeatedly.

@@ -1,6 +1,6 @@
 //! Knows how a node is doing: its status, its notices, and what keeps it from making progress.
 //!
-//! [`Health`] stands beside the [gateway](crate::gateway), which doesn't know it. It asks the node's parts
+//! [`Health`] is separate from the [gateway](crate::gateway), which doesn't use it. It asks the node's parts
 //! whenever a [report] is wanted, and keeps only what monitors tell it. It has two monitors of its own,
 //! for the [link with the leader](link_monitor) and for [the stored files](storage_check), which also
 //! [replaces lost ones](replaced_files).
