@@ -1,5 +1,5 @@
 //! The README and the pages under `docs/` are correct: every example runs and prints what the page shows,
-//! every command exists with its options, every link resolves, the index lists every page, and every action
+//! every command exists with its options, every link resolves, an index lists every page, and every action
 //! of the API is listed.
 //!
 //! A code block's info string decides how it is tested:
@@ -16,12 +16,15 @@
 //! Inline commands such as `gridseal status` are run with `--help` too. Words in capitals are placeholders.
 //! Every `sh` block must also be safe to paste into zsh.
 
+mod billing_guides;
 mod cluster_file;
+mod cluster_guides;
 mod command;
 mod command_reference;
 mod expected;
 mod hosts;
 mod page;
+mod research_guides;
 #[cfg(target_os = "linux")]
 mod routers;
 mod shell;
@@ -47,10 +50,6 @@ const SIMULATOR_PAGES: [&str; 4] = [
 
 /// The step of `docs/start.md` at which the reader stops the README's cluster, and starts a larger one.
 const FIVE_NODES: &str = "## 5. Cut off two of five nodes";
-
-/// The part of `docs/guides/hosts.md` that follows the founding.
-#[cfg(target_os = "linux")]
-const CUSTOMERS: &str = "## Customers";
 
 /// Archives early, in groups of two epochs, for the notebooks.
 const OPTIONS: &str = "[archive]\nafter_epochs = 2\ncorrectable_seals = 0\n";
@@ -96,42 +95,6 @@ fn two_meter_files_become_a_bill_despite_a_wrong_import() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn a_spot_price_with_a_floor_and_a_cap_is_invoiced() {
-    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/guides/other-ppas.md"));
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn three_neighbours_are_billed_for_two_months_with_a_correction() {
-    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/guides/bills.md"));
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn a_seller_invoices_two_buyers_and_corrects_a_price() {
-    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/guides/seller-invoices.md"));
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn a_bill_is_verified_and_the_log_audited() {
-    Shell::new(&Plan::nodes(1).prepare()).run_beside_up(&Page::read("docs/guides/verifying.md"));
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn a_period_is_sealed_by_hand_and_automatically() {
-    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/guides/sealing.md"));
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn old_files_are_imported_with_consent_and_sealed_once() {
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/yearly-bills.md"));
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn five_nodes_wait_for_the_fourth_signature() {
     let (_, steps) = Page::read("docs/start.md").split_at(FIVE_NODES);
     Shell::new(&Plan::nodes(5).prepare()).run_beside_up(&steps);
@@ -151,90 +114,6 @@ fn a_meters_messages_become_a_verified_bill() {
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_fault_tutorial_runs_on_the_simulator_and_a_real_cluster() {
     Shell::new(&Plan::nodes(3).prepare()).run_beside_up(&Page::read("docs/simulator.md"));
-}
-
-#[test]
-#[cfg(target_os = "linux")]
-#[ignore = "long: run by `.ci/run`"]
-fn gate_the_drill_of_backup_and_recovery_runs() {
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/backup.md"));
-}
-
-#[test]
-#[cfg(target_os = "linux")]
-#[ignore = "long: run by `.ci/run`"]
-fn gate_two_lost_hosts_are_restored_and_an_earlier_bill_verifies() {
-    let (founding, _) = Page::read("docs/guides/hosts.md").split_at(CUSTOMERS);
-    let (_, trade) = Page::read("docs/guides/parties.md").split_at("## 2. Grant roles");
-    let drill = Page::read("docs/guides/lost-hosts.md");
-
-    let guides = hosts::on_one_machine(&founding.followed_by(&drill));
-    let (mut before, mut after) = guides.split_at("```sh drill\non coop; gridseal backup");
-    before.text += "```sh drill\ncd $top\n```\n";
-    // The new hosts don't have the key that the trade has made the default.
-    after.text.insert_str(0, "```sh drill\nunset GRIDSEAL_KEY\n```\n");
-    after.text += "```text\n…\nsun …sold …3.500 …1.400000\n…\n```\n";
-    Shell::new(&Plan::nodes(1).prepare()).run_drill(&before.followed_by(&trade).followed_by(&after));
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn three_parties_get_from_nothing_to_a_verified_bill() {
-    // Only its free ports and its folder are used.
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/parties.md"));
-}
-
-#[test]
-#[cfg(target_os = "linux")]
-#[ignore = "long: run by `.ci/run`"]
-fn gate_hosts_found_join_replace_and_renew_and_then_verify_a_bill() {
-    let (founding, customers) = Page::read("docs/guides/hosts.md").split_at(CUSTOMERS);
-    let pages = founding
-        .followed_by(&Page::read("docs/guides/joining.md"))
-        .followed_by(&customers)
-        .followed_by(&Page::read("docs/guides/renewing.md"));
-    let mut guide = hosts::on_one_machine(&pages);
-    // The other guide continues with one folder for each party, in which the grid operator has its new host.
-    guide.text += "```sh drill\ncd $top && mv grid lost && ln -s grid2 grid\n```\n";
-    let parties = Page::read("docs/guides/parties.md")
-        .text
-        .replace("nodes [1, 2, 3]", "nodes [1, 2, 4, 5]");
-    guide.text += parties
-        .split_once("## 2. Grant roles")
-        .expect("its second step")
-        .1;
-    Shell::new(&Plan::nodes(1).prepare()).run_drill(&guide);
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn three_parties_trade_and_verify_their_bills() {
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/trading.md"));
-}
-
-#[test]
-#[cfg(target_os = "linux")]
-#[ignore = "long: run by `.ci/run`"]
-fn gate_the_example_community_gets_from_its_study_to_verified_invoices() {
-    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/guides/communities.md"));
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn the_guide_to_lines_shows_what_its_studies_print() {
-    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/lines.md"));
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn the_guide_to_markets_shows_what_its_auctions_save() {
-    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/markets.md"));
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn the_guide_to_merit_order_shows_what_its_study_delivers() {
-    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/merit-order.md"));
 }
 
 #[test]
@@ -326,16 +205,25 @@ fn every_link_leads_somewhere() {
 }
 
 #[test]
-fn the_index_links_every_page() {
-    let index = Page::read("docs/README.md");
-    let links = index.links();
-    let pages = Page::all();
-    let missing: Vec<&str> = pages
-        .iter()
-        .filter_map(|page| page.name.strip_prefix("docs/"))
-        .filter(|name| *name != "README.md" && !links.contains(name))
-        .collect();
-    assert!(missing.is_empty(), "docs/README.md doesn't link {missing:?}");
+fn an_index_links_every_page() {
+    let mut missing = Vec::new();
+    for page in Page::all() {
+        let Some(name) = page.name.strip_prefix("docs/") else {
+            continue;
+        };
+
+        // A folder's index lists its pages, and the manual's lists the folders' indexes.
+        let (index, link) = match name.split_once('/') {
+            None if name == "README.md" => continue,
+            None | Some((_, "README.md")) => ("docs/README.md".to_owned(), name),
+            Some((folder, file)) => (format!("docs/{folder}/README.md"), file),
+        };
+        if !Page::read(&index).links().contains(&link) {
+            missing.push(format!("{index} doesn't link {link}"));
+        }
+    }
+
+    assert!(missing.is_empty(), "{missing:#?}");
 }
 
 #[test]

@@ -1,0 +1,64 @@
+//! The guides to founding, changing and recovering a cluster.
+
+#[cfg(target_os = "linux")]
+use super::hosts;
+use super::page::Page;
+use super::shell::Shell;
+use crate::common::Plan;
+
+/// The part of `docs/guides/hosts.md` that follows the founding.
+#[cfg(target_os = "linux")]
+const CUSTOMERS: &str = "## Customers";
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn three_parties_get_from_nothing_to_a_verified_bill() {
+    // Only its free ports and its folder are used.
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/parties.md"));
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_hosts_found_join_replace_and_renew_and_then_verify_a_bill() {
+    let (founding, customers) = Page::read("docs/guides/hosts.md").split_at(CUSTOMERS);
+    let pages = founding
+        .followed_by(&Page::read("docs/guides/joining.md"))
+        .followed_by(&customers)
+        .followed_by(&Page::read("docs/guides/renewing.md"));
+    let mut guide = hosts::on_one_machine(&pages);
+    // The other guide continues with one folder for each party, in which the grid operator has its new host.
+    guide.text += "```sh drill\ncd $top && mv grid lost && ln -s grid2 grid\n```\n";
+    let parties = Page::read("docs/guides/parties.md")
+        .text
+        .replace("nodes [1, 2, 3]", "nodes [1, 2, 4, 5]");
+    guide.text += parties
+        .split_once("## 2. Grant roles")
+        .expect("its second step")
+        .1;
+    Shell::new(&Plan::nodes(1).prepare()).run_drill(&guide);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_the_drill_of_backup_and_recovery_runs() {
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/backup.md"));
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_two_lost_hosts_are_restored_and_an_earlier_bill_verifies() {
+    let (founding, _) = Page::read("docs/guides/hosts.md").split_at(CUSTOMERS);
+    let (_, trade) = Page::read("docs/guides/parties.md").split_at("## 2. Grant roles");
+    let drill = Page::read("docs/guides/lost-hosts.md");
+
+    let guides = hosts::on_one_machine(&founding.followed_by(&drill));
+    let (mut before, mut after) = guides.split_at("```sh drill\non coop; gridseal backup");
+    before.text += "```sh drill\ncd $top\n```\n";
+    // The new hosts don't have the key that the trade has made the default.
+    after.text.insert_str(0, "```sh drill\nunset GRIDSEAL_KEY\n```\n");
+    after.text += "```text\n…\nsun …sold …3.500 …1.400000\n…\n```\n";
+    Shell::new(&Plan::nodes(1).prepare()).run_drill(&before.followed_by(&trade).followed_by(&after));
+}

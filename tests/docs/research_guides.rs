@@ -1,0 +1,23 @@
+//! The guides to studies, which need no cluster.
+
+use super::page::Page;
+use super::shell::Shell;
+use crate::common::Plan;
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn the_guide_to_lines_shows_what_its_studies_print() {
+    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/lines.md"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn the_guide_to_markets_shows_what_its_auctions_save() {
+    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/markets.md"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn the_guide_to_merit_order_shows_what_its_study_delivers() {
+    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/merit-order.md"));
+}
