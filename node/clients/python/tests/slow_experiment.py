@@ -7,14 +7,14 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
-PAGE = Path(__file__).parents[4] / "docs/guides/experiment.md"
+PAGE = Path(__file__).parents[4] / "docs/guides/outages.md"
 # Student's t for a 95 % interval over seven values.
 T_OF_SEVEN = 2.446912
 
 
 def test_the_experiment_gives_the_results_on_its_page(tmp_path):
-    page = PAGE.read_text(encoding="utf-8")
-    script, shown = ("".join(re.findall(rf"(?ms)^```{kind}\n(.*?)^```$", page)) for kind in ("sh", "text"))
+    _, page = PAGE.read_text(encoding="utf-8").split("## A worked experiment")
+    script, shown = ("".join(re.findall(rf"(?ms)^```{kind}\n(.*?)^```$", page)) for kind in ("sh slow", "text"))
     done = subprocess.run(["sh", "-ec", script], cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     # The output ends with two tables of four lines.
