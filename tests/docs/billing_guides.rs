@@ -36,8 +36,10 @@ fn a_period_is_sealed_by_hand_and_automatically() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn old_files_are_imported_with_consent_and_sealed_once() {
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/yearly-bills.md"));
+fn old_files_are_imported_with_consent_and_billed() {
+    let (founding, _) = Page::read("docs/guides/parties.md").split_at("## 3. Agree on a PPA");
+    let guide = founding.followed_by(&Page::read("docs/guides/bills.md"));
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&guide);
 }
 
 #[test]
