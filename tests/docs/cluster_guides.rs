@@ -10,6 +10,14 @@ use crate::common::Plan;
 #[cfg(target_os = "linux")]
 const CUSTOMERS: &str = "## Customers";
 
+/// The part of `docs/guides/backup.md` that follows the drill on one machine.
+#[cfg(target_os = "linux")]
+const LOST_HOSTS: &str = "## Recover a jointly founded cluster";
+
+/// The part of `docs/guides/backup.md` that follows the drill on three hosts.
+#[cfg(target_os = "linux")]
+pub(super) const LOST_SERVER: &str = "## Recover homes that have lost their server";
+
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn three_parties_get_from_nothing_to_a_verified_bill() {
@@ -22,10 +30,11 @@ fn three_parties_get_from_nothing_to_a_verified_bill() {
 #[ignore = "long: run by `.ci/run`"]
 fn gate_hosts_found_join_replace_and_renew_and_then_verify_a_bill() {
     let (founding, customers) = Page::read("docs/guides/hosts.md").split_at(CUSTOMERS);
+    let (joining, renewing) = Page::read("docs/guides/nodes.md").split_at("### Renew a card");
     let pages = founding
-        .followed_by(&Page::read("docs/guides/joining.md"))
+        .followed_by(&joining)
         .followed_by(&customers)
-        .followed_by(&Page::read("docs/guides/renewing.md"));
+        .followed_by(&renewing);
     let mut guide = hosts::on_one_machine(&pages);
     // The other guide continues with one folder for each party, in which the grid operator has its new host.
     guide.text += "```sh drill\ncd $top && mv grid lost && ln -s grid2 grid\n```\n";
@@ -43,7 +52,8 @@ fn gate_hosts_found_join_replace_and_renew_and_then_verify_a_bill() {
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_drill_of_backup_and_recovery_runs() {
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/backup.md"));
+    let (drill, _) = Page::read("docs/guides/backup.md").split_at(LOST_HOSTS);
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&drill);
 }
 
 #[test]
@@ -52,7 +62,8 @@ fn gate_the_drill_of_backup_and_recovery_runs() {
 fn gate_two_lost_hosts_are_restored_and_an_earlier_bill_verifies() {
     let (founding, _) = Page::read("docs/guides/hosts.md").split_at(CUSTOMERS);
     let (_, trade) = Page::read("docs/guides/parties.md").split_at("## 2. Grant roles");
-    let drill = Page::read("docs/guides/lost-hosts.md");
+    let (_, recoveries) = Page::read("docs/guides/backup.md").split_at(LOST_HOSTS);
+    let (drill, _) = recoveries.split_at(LOST_SERVER);
 
     let guides = hosts::on_one_machine(&founding.followed_by(&drill));
     let (mut before, mut after) = guides.split_at("```sh drill\non coop; gridseal backup");

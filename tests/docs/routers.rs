@@ -1,5 +1,6 @@
 //! The guide's server and two homes, in network namespaces with real NAT.
 
+use super::cluster_guides::LOST_SERVER;
 use super::hosts;
 use super::page::Page;
 use super::shell::Shell;
@@ -188,7 +189,8 @@ fn root_two_homes_behind_nat_trade_after_a_new_address_and_a_kill() {
 #[test]
 #[ignore = "needs root: run by `.ci/release sim`"]
 fn root_the_guides_homes_verify_two_invoices_move_their_server_and_recover() {
-    let pages = Page::read("docs/guides/homes.md").followed_by(&Page::read("docs/guides/moving.md"));
+    let (_, recovery) = Page::read("docs/guides/backup.md").split_at(LOST_SERVER);
+    let pages = Page::read("docs/guides/homes.md").followed_by(&recovery);
     assert!(!pages.text.contains("gridseal call"));
 
     let guide = hosts::translate(&pages, NETWORK, |host, _| format!("{host}.example"));
