@@ -18,6 +18,8 @@ fn the_guide_to_markets_shows_what_its_auctions_save() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn the_guide_to_merit_order_shows_what_its_study_delivers() {
-    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/merit-order.md"));
+fn the_tutorial_shows_what_its_variants_and_merit_orders_deliver() {
+    // The later steps need Python and a cluster.
+    let (steps, _) = Page::read("docs/study.md").split_at("## Sweeps");
+    Shell::new(&Plan::nodes(1).prepare()).run_offline(&steps);
 }
