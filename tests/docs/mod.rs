@@ -11,6 +11,7 @@
 //! | `text` after one | is what it prints; `…` stands for anything, on a line of its own for any number of lines |
 //! | `toml` | is read as a cluster's or a forwarder's file, or merged into a small community and studied |
 //! | `toml NAME` | is also first written to that file |
+//! | `sh slow` | is run only by the Python package's `slow_experiment.py` |
 //! | `sh not-run` | takes too long, or changes the machine: its commands are only run with their options and `--help` |
 //!
 //! Inline commands such as `gridseal status` are run with `--help` too. Words in capitals are placeholders.

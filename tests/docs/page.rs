@@ -39,14 +39,15 @@ impl Page {
         Page { name, text }
     }
 
-    /// The README and every page under `docs/`.
+    /// The README and every page under `docs/`, apart from the old changelog, whose commands are those of
+    /// earlier releases.
     pub(crate) fn all() -> Vec<Page> {
         let mut pages = vec![Page::read("README.md")];
         let mut folders = vec![root().join("docs")];
         while let Some(folder) = folders.pop() {
             for entry in std::fs::read_dir(folder).expect("a folder of the manual") {
                 let path = entry.expect("a file").path();
-                if path.is_dir() {
+                if path.is_dir() && !path.ends_with("changelog") {
                     folders.push(path);
                 } else if path.extension().is_some_and(|extension| extension == "md") {
                     pages.push(Page::at(&path));
