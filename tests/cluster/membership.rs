@@ -298,8 +298,14 @@ fn removed_nodes_say_so_and_leave_the_cluster_file() {
         let answer = cluster
             .try_call(id, "asset.upsert", &json!({"assetId": "a"}))
             .expect("an answer");
+        assert_eq!(
+            (answer.status, &answer.body["error"]["code"]),
+            (503, &json!("no_leader")),
+            "{}",
+            answer.body
+        );
         assert!(
-            answer.status == 503 && answer.body.to_string().says(phrase!("was removed")),
+            answer.body.to_string().says(phrase!("was removed")),
             "{}",
             answer.body
         );

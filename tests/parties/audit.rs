@@ -70,6 +70,14 @@ fn audit(genesis: &Genesis, log: Log, newest: (u64, ledger::Digest)) -> Result<R
     replay.finish(&[newest])
 }
 
+#[track_caller]
+fn assert_mismatch(result: Result<Report, AuditError>, words: &str) {
+    assert!(
+        matches!(&result, Err(AuditError::Mismatch(what)) if what.says(words)),
+        "{words}: {result:?}"
+    );
+}
+
 fn entry(record: &Record) -> Option<Entry> {
     match record {
         Record::Entry(Payload::App(bytes)) => Entry::decode(bytes).ok(),
@@ -126,16 +134,13 @@ fn a_changed_log_fails_the_audit() {
         (log[..place].to_vec(), phrase!("is missing")),
         ([&log[..], &log[place..]].concat(), phrase!("out of order")),
     ] {
-        let error = audit(&genesis, changed, newest).expect_err(expected).to_string();
-        assert!(error.says(expected), "{error}");
+        assert_mismatch(audit(&genesis, changed, newest), expected);
     }
     let foreign = Genesis {
         epoch_ms: 1,
         ..genesis
     };
-    assert!(
-        audit(&foreign, log, newest).is_err_and(|error| error.to_string().says(phrase!("another cluster")))
-    );
+    assert_mismatch(audit(&foreign, log, newest), phrase!("another cluster"));
 }
 
 /// The address of a mock node that answers every request with `body`.

@@ -128,6 +128,15 @@ fn assert_refused<T>(result: Result<T, Error>, words: &str) {
     assert!(error.says(words), "{error}");
 }
 
+#[track_caller]
+fn assert_lacks_price<T>(result: Result<T, Error>, term: &str, first_time: &str) {
+    let error = result.err().expect("an error");
+    assert!(
+        matches!(&error, Error::MissingPrice { what, time } if what.says_last(term) && time == first_time),
+        "{error}"
+    );
+}
+
 #[test]
 fn an_invoice_has_a_line_for_each_price_then_vat_and_the_saving() {
     let mut terms = street(3);
@@ -239,19 +248,17 @@ fn a_series_gives_a_mean_price_and_a_missing_price_is_an_error() {
             (248_950, true)
         );
     }
-    assert_refused(
+    assert_lacks_price(
         bill(billed, &terms, |_, _| ()),
-        phrase!("the series \"spot\" has no price for 2026-11-01 00:00"),
+        phrase!("the series \"spot\""),
+        "2026-11-01 00:00",
     );
     for member in &mut terms.members {
         member.span.end = NOVEMBER;
     }
     bill(billed, &terms, |_, _| ()).expect("a month without members needs no prices");
     terms.sharing = Some(Sharing::default());
-    assert_refused(
-        bill(billed, &terms, |_, _| ()),
-        phrase!("sharing has no price for 2026-10-01 00:00"),
-    );
+    assert_lacks_price(bill(billed, &terms, |_, _| ()), "sharing", "2026-10-01 00:00");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Under rules 6, a pool stays whole whatever happens between signing an action and executing it.
 
+use ledger::Refusal;
 use ledger::model::contract::POOL_PRIORITY;
-use phrases::{Says as _, phrase};
 
 use super::*;
 
@@ -86,10 +86,12 @@ fn a_batch_may_round_its_shares_and_is_refused_at_the_first_that_is_too_much() {
     };
 
     let outcome = cluster.act(sixths(9));
-    let message = outcome.refusal().expect("a refusal").to_string();
+    let Some(Refusal::InBatch { item: 6, refusal }) = outcome.refusal() else {
+        panic!("{outcome:?}");
+    };
     assert!(
-        message.says_first(phrase!("item 6 of the batch: with `k6`")),
-        "{message}"
+        matches!(&**refusal, Refusal::SharesExceeded { contract, .. } if contract.as_str() == "k6"),
+        "{refusal}"
     );
     assert_eq!(gateway(cluster, sixths(6)), "done");
 }

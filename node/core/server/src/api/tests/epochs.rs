@@ -4,6 +4,7 @@ use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::Client;
+use super::errors::is_error;
 use super::tutorial::taught;
 
 /// `from → to energy` of each flow within a group.
@@ -186,6 +187,7 @@ fn many_epochs_are_sealed_once_however_a_retry_groups_them() {
     );
     for epochs in [json!([]), json!([2, 1]), json!([1, 1])] {
         let got = client.post("balancing.sealEpochs", &json!({ "epochs": epochs }));
+        is_error(&got, 422, "invalid_parameter", Some("epochs"));
         assert!(
             got.message().says(phrase!("later than the one before")),
             "{}",

@@ -6,6 +6,7 @@ use ledger::{AssetId, Epoch, RosterBatch};
 use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
+use super::errors::is_error;
 use super::{Client, Got};
 
 const PACKED: &[(&str, &str)] = &[("content-type", "application/vnd.gridseal.batch")];
@@ -84,7 +85,7 @@ fn a_malformed_packed_batch_is_refused_with_the_expected_format() {
         b"{}",
     ] {
         let got = settle(&client, bad.to_vec());
-        assert_eq!(got.status, 422, "{}", got.body);
+        is_error(&got, 422, "invalid_parameter", Some("body"));
         let expected = got.body["error"]["expected"].as_str().unwrap_or_default();
         assert!(expected.says(phrase!("20 bytes a row")), "{}", got.body);
     }

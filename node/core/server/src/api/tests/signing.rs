@@ -317,6 +317,7 @@ fn a_signed_reading_long_after_the_last_one_says_what_to_do() {
     let (nonce, action) = parse("metering.updateReading", body, "k").actions.remove(0);
     let envelope = ledger::crypto::jws::base64url(&client.solo.envelope(&key(3), nonce, action).to_bytes());
     let got = client.post("envelope.submit", &json!({ "envelope": envelope }));
+    assert_eq!(got.body["error"]["code"], "out_of_range", "{}", got.body);
     assert!(
         got.message().says(phrase!("send readings in between")),
         "{}",
