@@ -198,7 +198,9 @@ fn guarantees_are_listed_only_on_request() {
     let brief = scenario.run("scenario s.toml", 0);
     assert_contains(
         &brief,
-        &["--guarantees lists them\n\nPASSED: no guarantee violated; agreement not checked\n"],
+        &[phrase!(
+            "--guarantees lists them\n\nPASSED: no guarantee violated; agreement not checked\n"
+        )],
     );
     assert!(!brief.contains("✓ oracle"), "{brief}");
     assert_contains(

@@ -46,7 +46,7 @@ fn each_unmet_expectation_is_named_with_its_reason_its_moment_and_its_faults() {
         deadline,
         &[
             phrase!("“writes resume within 120ms” is not met"),
-            "<a href=\"#at=1720\">the limit ran out at 1.720 s</a>",
+            phrase!("<a href=\"#at=1720\">the limit ran out at 1.720 s</a>"),
             phrase!("Fault during the wait: n1 is cut off from the other nodes (1.600 s to 2.600 s)."),
         ],
     );

@@ -54,9 +54,9 @@ fn run(seed: u64, fault: &str) -> Run {
     let folder = Folder::with(&[("s.toml", &scenario)]);
     let report = folder.run("replay s.toml --log log", 0);
 
-    let (_, outage) = report
-        .split_once("longest wait for the cluster to confirm any write:")
-        .expect(&report);
+    let label = phrase!("longest wait for the cluster to confirm any write:");
+    assert!(report.says(label), "{report}");
+    let (_, outage) = report.split_once(label).expect(&report);
     let outage_ms = ms(outage);
     let gap_ms = longest_gap_between_commits(&folder.read("log"));
     assert!(

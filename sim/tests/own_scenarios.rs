@@ -3,6 +3,7 @@
 
 use std::process::Command;
 
+use phrases::{Only, phrase};
 use serde_json::Value;
 
 /// Runs a command with `--json` on a scenario, and asserts its exit code.
@@ -47,11 +48,19 @@ fn gate_faults_on_the_leader_wait_for_one_and_end_on_the_same_node() {
         panic!("{fault_log:?}")
     };
     assert_ne!(first, second);
-    for step in [
-        (4_000, format!("{first} is started")),
-        (elected_ms + 100, format!("{second} runs at normal speed again")),
+    for (step_ms, step) in [
+        (4_000, phrase!("{first} is started", first)),
+        (
+            elected_ms + 100,
+            phrase!("{second} runs at normal speed again", second),
+        ),
     ] {
-        assert!(fault_log.contains(&step), "{step:?} in {fault_log:?}");
+        assert!(
+            fault_log
+                .iter()
+                .any(|(at_ms, what)| *at_ms == step_ms && *what == Only(step)),
+            "{step:?} at {step_ms} in {fault_log:?}"
+        );
     }
 }
 

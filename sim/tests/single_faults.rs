@@ -4,6 +4,7 @@
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use phrases::{Only, phrase};
 use serde_json::Value;
 use sim::testing::{RunSpec, fault_names};
 
@@ -132,8 +133,10 @@ fn beyond_the_supported_network_progress_is_not_checked() {
         let mut guarantees = result["guarantees"].as_array().expect("a list").iter();
         let progress = guarantees.find(|guarantee| guarantee["what"] == checker);
         assert_eq!(
-            progress.expect(checker)["why"],
-            "not checked: the network was worse than GridSeal supports"
+            progress.expect(checker)["why"].as_str().expect("a reason"),
+            Only(phrase!(
+                "not checked: the network was worse than GridSeal supports"
+            ))
         );
     }
 }

@@ -1,6 +1,6 @@
 //! A node that computes wrongly is shown as such, and too many unsound nodes break no guarantee.
 
-use phrases::phrase;
+use phrases::{Only, phrase};
 use serde_json::{Value, json};
 
 use crate::folder::{Folder, assert_contains};
@@ -63,8 +63,10 @@ fn gate_without_enough_signers_only_certificates_are_not_checked() {
             &[phrase!("the trade never got its bills")],
         );
         assert_eq!(
-            guarantee(&result, "recovery")["why"],
-            "not checked: faults left 3 sound voters of 5, but a certificate needs 4"
+            guarantee(&result, "recovery")["why"].as_str().expect("a reason"),
+            Only(phrase!(
+                "not checked: faults left 3 sound voters of 5, but a certificate needs 4"
+            ))
         );
         for safety in ["agreement", "durability", "oracle", "state machine safety"] {
             assert_eq!(guarantee(&result, safety)["status"], "met", "{fault}: {safety}");
@@ -79,8 +81,12 @@ fn gate_without_a_sound_majority_writes_are_not_checked_and_a_sweep_has_its_tabl
     let result = folder.json("scenario s.toml", 1);
     assert_eq!(result["report"]["violations"], json!([]));
     assert_eq!(
-        guarantee(&result, "majority progress")["why"],
-        "not checked: faults left 1 sound voter of 3, but a certificate needs 2 and a write 2"
+        guarantee(&result, "majority progress")["why"]
+            .as_str()
+            .expect("a reason"),
+        Only(phrase!(
+            "not checked: faults left 1 sound voter of 3, but a certificate needs 2 and a write 2"
+        ))
     );
 
     let printed = folder.run("sweep s.toml --out tables", 0);
@@ -95,7 +101,9 @@ fn one_sound_node_does_not_agree_with_itself() {
 
     assert_eq!(result["nodes_agree"], Value::Null);
     assert_eq!(
-        guarantee(&result, "agreement")["why"],
-        "not checked: without n1 and n2, no two nodes are left to compare"
+        guarantee(&result, "agreement")["why"].as_str().expect("a reason"),
+        Only(phrase!(
+            "not checked: without n1 and n2, no two nodes are left to compare"
+        ))
     );
 }

@@ -136,7 +136,7 @@ fn a_gap_is_reported_exactly_if_its_meter_decides() {
             let request = json!({"assetId": billed, "from": FIRST, "to": FIRST + 3, "draft": true});
             let found = cluster.ok(1, "balancing.bill", &request)["bill"]["causes"].to_string();
             let mentions = [&owner, &partner]
-                .map(|meter| found.matches(&format!(r#"{meter}\" are missing in 2 "#)).count());
+                .map(|meter| found.times_said(phrase!(r#"{meter}\" are missing in 2 "#, meter)));
             assert_eq!(mentions, deciding.map(usize::from), "{found}");
         }
     }
@@ -159,7 +159,7 @@ fn a_gap_is_reported_exactly_if_its_meter_decides() {
     assert!(
         diagnosis(cluster, "shop")
             .to_string()
-            .contains(r#"values of \"second\""#)
+            .says(phrase!(r#"values of \"second\""#))
     );
     book(cluster, "second", 2..4, 0);
     assert_eq!(codes(cluster, "shop"), "");
@@ -173,7 +173,7 @@ fn a_gap_is_reported_exactly_if_its_meter_decides() {
     assert!(
         diagnosis(cluster, "shop")
             .to_string()
-            .contains(r#"values of \"pump\""#)
+            .says(phrase!(r#"values of \"pump\""#))
     );
     book(cluster, "pump", [3], 1);
     assert_eq!(codes(cluster, "shop"), "");
@@ -528,7 +528,7 @@ fn a_register_that_has_ended_is_named_until_it_has_zeros() {
     assert!(
         diagnosis(cluster, "weir")
             .to_string()
-            .contains(r#"(labelled \"night\") are missing in 4 "#)
+            .says(phrase!(r#"(labelled \"night\") are missing in 4 "#))
     );
 
     book_night(FIRST..FIRST + 4, 0);

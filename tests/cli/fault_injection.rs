@@ -59,7 +59,7 @@ fn gate_what_is_broken_among_five_nodes_is_noticed_and_mended() {
 /// `all` lists the nodes as the command does, and `without_2` all but node 2.
 fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
     let (place, _up) = begin_with(nodes);
-    let all_agree = format!("are the same on nodes {all}.\n");
+    let all_agree = phrase!("are the same on nodes {all}.\n", all);
     let broken = |arguments: &[&str]| {
         let Output { code, stdout, stderr } = breaks(&place, arguments);
         assert_eq!(code, 0, "{arguments:?}: {stdout}{stderr}");
@@ -78,7 +78,7 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
             });
         }
         let mended = broken(&["mend", "3"]);
-        assert!(mended.ends_with(&all_agree), "{mended}");
+        assert!(mended.says_last(all_agree), "{mended}");
         eventually("node 3 is back", SOON, || {
             (status(&place, 3)["missing"] == json!([])).then_some(())
         });
@@ -134,7 +134,7 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
     broken(&["mend", "2"]);
     eventually("all agree", SOON, || {
         let said = broken(&[]);
-        (said.says(phrase!("No faults are injected")) && said.contains(&all_agree)).then_some(())
+        (said.says(phrase!("No faults are injected")) && said.says(all_agree)).then_some(())
     });
 }
 

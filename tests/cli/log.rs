@@ -4,7 +4,7 @@
 use std::fs::{self, File};
 use std::process::Child;
 
-use phrases::{Says as _, phrase};
+use phrases::{Only, Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::bill::{assert_says, path};
@@ -127,11 +127,17 @@ fn actions_are_worded_marked_and_found_by_their_effects() {
     cluster.certified(&[1], 3);
 
     let of_ann = [
-        "Add the PPA sun: roof sells ann up to 5 kWh at 20 ct, from 2020-01-01 00:00.",
-        "Book 0.6 kWh drawn by ann at 2020-01-01 00:00.",
-        "Seal 2020-01-01 00:00. Made 2 seals; PPAs delivered 0.6 kWh.",
-        "Book 0.4 kWh drawn by ann at 2020-01-01 00:00.",
-        "Seal 2020-01-01 00:00. Made 2 seals (2 corrections); PPAs delivered 0.2 kWh less.",
+        Only(phrase!(
+            "Add the PPA sun: roof sells ann up to 5 kWh at 20 ct, from 2020-01-01 00:00."
+        )),
+        Only(phrase!("Book 0.6 kWh drawn by ann at 2020-01-01 00:00.")),
+        Only(phrase!(
+            "Seal 2020-01-01 00:00. Made 2 seals; PPAs delivered 0.6 kWh."
+        )),
+        Only(phrase!("Book 0.4 kWh drawn by ann at 2020-01-01 00:00.")),
+        Only(phrase!(
+            "Seal 2020-01-01 00:00. Made 2 seals (2 corrections); PPAs delivered 0.2 kWh less."
+        )),
     ];
     assert_eq!(sentences(cluster, &["--asset", "ann"]), of_ann);
     assert_eq!(
@@ -223,11 +229,12 @@ fn following_ends_with_a_recovery_and_a_backup_has_the_log() {
     assert_eq!(exit.code(), Some(1));
     assert!(read(&cluster, "notes").says(phrase!("the cluster was recovered")));
 
+    let recovered = phrase!("was recovered");
     let words_in = |out: String| {
-        let words = ["kept", "lost", phrase!("was recovered")].into_iter();
+        let words = ["kept", "lost", recovered].into_iter();
         Vec::from_iter(words.filter(|word| out.says(word)))
     };
-    assert_eq!(words_in(log(&cluster, &[])), ["kept", "was recovered"]);
+    assert_eq!(words_in(log(&cluster, &[])), ["kept", recovered]);
     assert_eq!(words_in(log(&cluster, &["--from", &backup])), ["kept"]);
 }
 
@@ -249,7 +256,7 @@ fn requests_that_made_no_seal_are_shown_only_on_demand() {
 
     let shown = log(&cluster, &[]);
     assert!(
-        shown.contains("Made 2 seals") && shown.omits(phrase!("Made no seal")),
+        shown.says(phrase!("Made 2 seals")) && shown.omits(phrase!("Made no seal")),
         "{shown}"
     );
     for option in ["--all", "--json"] {

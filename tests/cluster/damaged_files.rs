@@ -248,7 +248,7 @@ fn gate_a_node_restarts_by_a_peers_snapshot_if_a_corrected_day_is_lost_everywher
         fs::remove_file(copy).expect("removed");
     }
     cluster.restart(3);
-    assert!(cluster.log(3).contains("received a snapshot"));
+    assert!(cluster.log(3).says(phrase!("received a snapshot")));
 
     // It takes part in everything else, and from now on it restarts without help.
     cluster.kill9(1);
@@ -283,8 +283,9 @@ fn gate_nodes_that_all_replay_an_entry_with_a_lost_file_name_it_and_go_on_once_i
     for id in cluster.ids() {
         cluster.spawn(id);
     }
-    let waits = |id: u64| format!("Node {id} waits for the archive file {}", name(&file));
-    cluster.status_shows(3, &[&waits(1), &waits(2), &waits(3)]);
+    let file_name = name(&file);
+    let waits = |id: u64| phrase!("Node {id} waits for the archive file {file_name}", id, file_name);
+    cluster.status_shows(3, &[waits(1), waits(2), waits(3)]);
     is_refused_for(
         &cluster,
         2,
@@ -362,7 +363,7 @@ fn gate_with_different_files_a_majority_decides_and_the_other_node_takes_a_snaps
     for id in cluster.ids() {
         has_late_value(&cluster, id, START);
     }
-    assert!(cluster.log(1).contains("received a snapshot"));
+    assert!(cluster.log(1).says(phrase!("received a snapshot")));
     cluster.status_shows(0, &[]);
 }
 

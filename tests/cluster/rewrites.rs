@@ -5,6 +5,7 @@ use std::fs;
 use std::ops::Range;
 use std::process::Command;
 
+use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
 use super::archive::{archived, files, metric};
@@ -227,7 +228,7 @@ fn gate_days_are_corrected_while_nodes_are_killed_lag_and_lose_files() {
         trade
             .cluster
             .log(1)
-            .contains("with the help of a peer")
+            .says(phrase!("with the help of a peer"))
             .then_some(())
     });
     trade.converge(&[1, 2, 3]);

@@ -15,6 +15,8 @@ pub mod parties;
 pub mod quiet;
 pub mod wait;
 
+use phrases::{Says as _, phrase};
+
 pub use cluster::{Cluster, Plan};
 pub use http::Response;
 pub use output::{JsonOutput, Output};
@@ -76,10 +78,9 @@ pub fn gridseal_in(directory: &std::path::Path, arguments: &[&str]) -> Output {
     let mut output = Output::from(output);
 
     // Whether a command reports its progress depends on the machine's load.
+    let progress = phrase!("Still waiting: ");
     let lines = output.stderr.split_inclusive('\n');
-    output.stderr = lines
-        .filter(|line| !line.starts_with("Still waiting: "))
-        .collect();
+    output.stderr = lines.filter(|line| !line.says_first(progress)).collect();
     output
 }
 

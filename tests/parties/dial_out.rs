@@ -404,10 +404,10 @@ fn gate_a_home_recovers_for_a_server_without_an_admins_key() {
 #[ignore = "long: run by `.ci/run`"]
 fn gate_a_home_recovers_for_a_server_that_joined_later() {
     let dir = tempfile::tempdir().expect("a directory");
-    let founders = found(dir.path(), SERVER, "node 2 is the only one");
+    let founders = found(dir.path(), SERVER, phrase!("node 2 is the only one"));
     let [barn, coop, villa] = &founders;
     let nodes = founders.each_ref().map(|party| Running::start(party, &[]));
-    healthy(barn, "nodes 1 and 3 only dial out");
+    healthy(barn, phrase!("nodes 1 and 3 only dial out"));
 
     // The newcomer, which is no admin, becomes the only server.
     let mill = &with_card(dir.path(), "mill", 4, SERVER);
@@ -422,7 +422,7 @@ fn gate_a_home_recovers_for_a_server_that_joined_later() {
     eventually("node 4 votes", SOON, || {
         coop.ok(&["member", "list"]).contains("4  voter").then_some(())
     });
-    healthy(mill, "nodes 1 and 3 only dial out");
+    healthy(mill, phrase!("nodes 1 and 3 only dial out"));
     for party in [barn, villa, mill] {
         party.ok(&["member", "remove", "--id", "2"]);
     }
@@ -442,7 +442,7 @@ fn gate_a_home_recovers_for_a_server_that_joined_later() {
     }
     let roles = barn.ok(&["role", "list"]);
     assert!(roles.contains("site/"), "{roles}");
-    healthy(barn, "nodes 1 and 3 only dial out");
+    healthy(barn, phrase!("nodes 1 and 3 only dial out"));
     mill.ok(&["backup", "backup"]);
     drop((nodes, joined));
 
@@ -455,7 +455,7 @@ fn gate_a_home_recovers_for_a_server_that_joined_later() {
     );
 
     let recover = ["recover", "--id", "4", "--yes"];
-    assert!(!barn.ok(&recover).contains("a new key"));
+    assert!(barn.ok(&recover).omits(phrase!("a new key")));
     villa.ok(&["recover", "--sign", "../barn/data/recovery.json", "--yes"]);
     barn.ok(&[&recover[..], &["--signed", "data/recovery.json"]].concat());
 
@@ -470,6 +470,6 @@ fn gate_a_home_recovers_for_a_server_that_joined_later() {
     fs::remove_dir_all(barn.dir.join("data/node-4")).expect("the server's ledger");
 
     let _nodes = [barn, mill, villa].map(|party| Running::start(party, &[]));
-    healthy(villa, "nodes 1 and 3 only dial out");
+    healthy(villa, phrase!("nodes 1 and 3 only dial out"));
     assert_eq!(barn.ok(&["role", "list"]), roles);
 }

@@ -25,22 +25,27 @@ enum Source {
 }
 
 /// The words with which each attempt must stop, unless it keeps everything.
-const ATTEMPTS: [(Source, Option<&[&str]>); 5] = [
-    (
-        Source::Backup,
-        Some(&["lost-actions: ", "Book 2 kWh drawn by flat"]),
-    ),
-    (Source::Survivor, None),
-    (
-        Source::LaggingSurvivor,
-        Some(&["lost-actions: ", "data/node-3/disk"]),
-    ),
-    (Source::PlainCopy, Some(&["stopped for good", "node-2/disk/copy"])),
-    (
-        Source::KeysAlone,
-        Some(&["gridseal recover", "--accept new-cluster"]),
-    ),
-];
+fn attempts() -> [(Source, Option<[&'static str; 2]>); 5] {
+    [
+        (
+            Source::Backup,
+            Some(["lost-actions: ", phrase!("Book 2 kWh drawn by flat")]),
+        ),
+        (Source::Survivor, None),
+        (
+            Source::LaggingSurvivor,
+            Some(["lost-actions: ", "data/node-3/disk"]),
+        ),
+        (
+            Source::PlainCopy,
+            Some([phrase!("stopped for good"), "node-2/disk/copy"]),
+        ),
+        (
+            Source::KeysAlone,
+            Some(["gridseal recover", "--accept new-cluster"]),
+        ),
+    ]
+}
 
 const EARLY: &str = "2024-06-01T12:00";
 const LATE: &str = "2024-06-01T12:15";
@@ -238,13 +243,13 @@ impl Site {
 
     fn check_each_source(mut self) {
         let confirmed = self.run_for_a_while();
-        for (source, refusal) in ATTEMPTS {
+        for (source, refusal) in attempts() {
             println!("Restoring from {source:?}");
             match (self.attempt(source), refusal) {
                 (Ok(()), None) => self.assert_keeps(&confirmed),
                 (Err(output), Some(words)) => {
                     let waits = matches!(source, Source::PlainCopy | Source::KeysAlone);
-                    assert_says(output, if waits { 3 } else { 1 }, words);
+                    assert_says(output, if waits { 3 } else { 1 }, &words);
                     assert!(
                         self.nodes
                             .iter()

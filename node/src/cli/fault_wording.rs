@@ -167,21 +167,23 @@ fn take_partition(links: &mut Links) -> Option<(Vec<u64>, Vec<u64>)> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
+
     use super::*;
 
     #[test]
     fn each_faulty_node_and_blocked_link_gets_one_line() {
         let mut faults = Faults::default();
-        assert_eq!(faults.list(), ["No faults are injected."]);
+        assert_eq!(faults.list(), [Only(phrase!("No faults are injected."))]);
 
         faults.state.nodes = [(2, [FaultKind::Cut, FaultKind::Slow].into())].into();
         faults.state.links = [(1, 2), (2, 1), (3, 1)].into();
         assert_eq!(
             faults.list(),
             [
-                "Node 2 has injected faults: cut, slow.",
-                "Nodes 1 and 2 can't reach each other.",
-                "Node 1 receives nothing from node 3.",
+                Only(phrase!("Node 2 has injected faults: cut, slow.")),
+                Only(phrase!("Nodes 1 and 2 can't reach each other.")),
+                Only(phrase!("Node 1 receives nothing from node 3.")),
             ]
         );
     }

@@ -178,8 +178,9 @@ mod tests {
     fn a_length_is_given_on_both_clocks_of_a_day() {
         let moments = Moments::on(Clock::new(1, (0..1_440).step_by(15).collect(), 1_000));
         for (ms, on_clock) in [(0, "0s"), (1, "0.9s"), (12_000, "3h"), (4_101, "1h 1m 30.9s")] {
-            let expected = format!("{} ({on_clock} on the day's clock)", duration(ms));
-            assert_eq!(moments.length(ms), expected);
+            let simulated = duration(ms);
+            let expected = phrase!("{simulated} ({on_clock} on the day's clock)", simulated, on_clock);
+            assert_eq!(moments.length(ms), Only(expected));
         }
         assert_eq!(Moments::default().length(1_500), "1500ms");
     }

@@ -221,6 +221,8 @@ impl Worst {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
+
     use super::*;
 
     #[test]
@@ -245,7 +247,10 @@ mod tests {
             }
             assert_eq!(
                 worst.lines(&crate::faults::moments::Moments::default()),
-                [format!("{OWN_CLIENTS}: 0.009 s, from 1.000 s to the end, in b")]
+                [Only(phrase!(
+                    "{OWN_CLIENTS}: 0.009 s, from 1.000 s to the end, in b",
+                    OWN_CLIENTS
+                ))]
             );
         }
     }

@@ -285,6 +285,8 @@ pub(crate) fn write(name: &str) -> io::Result<bool> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Says as _, phrase};
+
     use super::*;
     use crate::community::{Settings, load};
 
@@ -299,7 +301,9 @@ mod tests {
         assert_eq!(names.len(), SCENARIOS.len() + COMMUNITIES.len() + 1);
         assert!(names.iter().all(|name| files(name).is_some()));
 
-        let (before, with_clients) = list.split_once("built-in clients:").unwrap();
+        let heading = phrase!("built-in clients:");
+        assert!(list.says(heading), "{list}");
+        let (before, with_clients) = list.split_once(heading).unwrap();
         assert!(before.contains("ppa-bad-day") && !with_clients.contains("ppa-"));
     }
 

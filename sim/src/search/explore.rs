@@ -364,10 +364,11 @@ mod tests {
             .collect();
         assert_eq!(listed, [(3, "liveness"), (9, "durability")]);
         assert!(!exploration.ok);
+        let name = program::name();
         assert!(
             exploration
                 .to_string()
-                .contains(&format!("2 seeds FAILED: `{} shrink --seed 3`", program::name()))
+                .says(phrase!("2 seeds FAILED: `{name} shrink --seed 3`", name))
         );
         let mut timed_out = Exploration::default();
         timed_out.add(5, outcome([].into_iter(), &[Checker::TheRun]));

@@ -242,7 +242,7 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
 
 #[cfg(test)]
 mod tests {
-    use phrases::{Says as _, phrase};
+    use phrases::{Only, Says as _, phrase};
 
     use super::*;
 
@@ -288,8 +288,10 @@ mod tests {
         assert!(!summary.ok);
         assert_eq!(
             summary.to_string(),
-            "  ✗ no unexpected violation: 2 of 4 seeds\n  ✗ breaks durability: 2 of 4 seeds\n  ✗ alarm on node 1: 2 of 4 seeds\n\
+            Only(phrase!(
+                "  ✗ no unexpected violation: 2 of 4 seeds\n  ✗ breaks durability: 2 of 4 seeds\n  ✗ alarm on node 1: 2 of 4 seeds\n\
              seed 2: alarm on node 1: none\nseed 3 failed at 5 ms, agreement: bad\nseed 4 did not finish: bad\n"
+            ))
         );
     }
 }

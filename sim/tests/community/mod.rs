@@ -546,16 +546,17 @@ fn an_installed_program_writes_examples_and_knows_its_name() {
             .call(&program, "mutants", 2)
             .says(phrase!("needs a checkout"))
     );
+    let missing = folder.path("gridseal").display().to_string();
     assert!(
         folder
             .call(&program, "chaos", 2)
-            .contains(&format!("no gridseal at {}", folder.path("gridseal").display()))
+            .says(phrase!("no gridseal at {missing}", missing))
     );
 }
 
 #[test]
 fn the_studys_warnings_are_shown_for_the_simulated_variant() {
-    const STALE: &str = "saved: the saved trades were made for other inputs";
+    let stale = phrase!("saved: the saved trades were made for other inputs");
     let scenario = SCENARIO
         .replace("nodes = 3", "nodes = 1")
         .replace("members = { House_12 = 2 }", "")
@@ -565,7 +566,7 @@ fn the_studys_warnings_are_shown_for_the_simulated_variant() {
     folder.write("community.toml", &format!("{COMMUNITY}{variant}"));
     let trades = format!("epoch,seller,buyer,energy_wh,price,made_for\n{NOON},House_02,House_08,1,0.1,x0\n");
     folder.write("trades.csv", &trades);
-    assert!(!folder.sim("scenario noon.toml", 0).contains(STALE));
+    assert!(folder.sim("scenario noon.toml", 0).omits(stale));
     folder.write("noon.toml", &scenario.replace("as agreed", "saved"));
     for command in [
         "scenario noon.toml",
@@ -573,11 +574,11 @@ fn the_studys_warnings_are_shown_for_the_simulated_variant() {
         "sweep noon.toml",
     ] {
         let output = folder.sim(command, 0);
-        assert!(output.contains(STALE), "{output}");
+        assert!(output.says(stale), "{output}");
         assert!(
             output.says(phrase!("faults can't touch the [trades]")),
             "{output}"
         );
     }
-    assert!(folder.read("noon-results/report.html").contains(STALE));
+    assert!(folder.read("noon-results/report.html").says(stale));
 }

@@ -323,7 +323,11 @@ fn settings_that_cannot_take_effect_are_refused_before_any_run() {
             "sweep --variant market --variant other",
             phrase!("unknown variant"),
         ),
-        (valid.as_str(), "scenario --bid-seed 1", "--bid-seed needs"),
+        (
+            valid.as_str(),
+            "scenario --bid-seed 1",
+            phrase!("--bid-seed needs"),
+        ),
         (valid.as_str(), "sweep --day 7", phrase!("expected a date")),
         (
             valid.as_str(),

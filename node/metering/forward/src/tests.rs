@@ -145,7 +145,7 @@ fn a_wrong_file_is_explained() {
             METER.replace("Wh", "kW"),
             phrase!("f.toml: line 4: unknown variant `kW`"),
         ),
-        (METER.replace("a b", "a/#"), "meter \"m\": it or each"),
+        (METER.replace("a b", "a/#"), phrase!("meter \"m\": it or each")),
         (METER.repeat(2), phrase!("same label")),
         (METER.replace("'m'", "'n'") + METER, phrase!("count twice")),
         (format!("replace_folders = ['old']\n{METER}"), "`replace_folders`"),

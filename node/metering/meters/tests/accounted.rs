@@ -129,12 +129,12 @@ fn a_column_that_may_be_electricity_is_asked_about() {
         .totals(),
         (1_560, 1_440)
     );
-    for (heading, reason) in [
-        ("Belegung", "its heading names no energy"),
-        ("Temp", "not energy"),
-        ("Preis", "price or cost"),
-        ("Spot (ct/kWh)", "price or cost"),
-        ("Blindarbeit", "reactive"),
+    for (heading, note) in [
+        ("Belegung", phrase!("Belegung (its heading names no energy")),
+        ("Temp", phrase!("Temp (not energy")),
+        ("Preis", phrase!("Preis (price or cost")),
+        ("Spot (ct/kWh)", phrase!("Spot (ct/kWh) (price or cost")),
+        ("Blindarbeit", phrase!("Blindarbeit (reactive")),
     ] {
         let read = read(
             "a.csv",
@@ -142,7 +142,7 @@ fn a_column_that_may_be_electricity_is_asked_about() {
             "",
         );
         assert_eq!(read.totals(), (3_000, 0));
-        read.assert_notes(&format!("{heading} ({reason}"));
+        read.assert_notes(note);
     }
     // Beside both directions it is a part of them, unless it is larger.
     let three = |factor: i64| {

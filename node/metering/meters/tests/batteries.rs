@@ -3,7 +3,7 @@
 use meters::Layout;
 use phrases::{Only, Says as _, phrase};
 
-use crate::support::{Read, answer, clock, guessing, read, read_by, read_or_draft, save, try_read};
+use crate::support::{Read, answer, clock, draft_in, guessing, read, read_by, read_or_draft, save, try_read};
 
 const SURE: &str = "time_zone = 'Europe/Berlin'\nno_guess = true\n";
 const NAMES: [&str; 4] = ["Consumption", "Production", "Grid import", "Grid export"];
@@ -337,7 +337,7 @@ fn values_of_a_battery_or_of_half_the_grid_make_the_house_a_question() {
                     continue;
                 }
                 let message = import.expect_err(name).to_string();
-                let (_, draft) = message.split_once("these lines:\n").expect(&message);
+                let draft = draft_in(&message);
                 let truth = [
                     ("Consumption", "'drawn'"),
                     ("Production", "'fed-in'"),

@@ -326,8 +326,13 @@ fn a_profile_is_refused_if_a_column_names_several_meters() {
         };
         for (ids, line) in [(&[7, 8, 7, 8][..], 3), (&[7, 7, 7, 7, 8, 8, 8, 8], 6)] {
             let error = refusal(&file(ids), &layout);
-            let expected = format!("line {line}: the column {heading:?} names several meters (7 and 8)");
-            assert!(error.starts_with(&expected), "{error}");
+            let column = format!("{heading:?}");
+            let expected = phrase!(
+                "line {line}: the column {column} names several meters (7 and 8)",
+                line,
+                column
+            );
+            assert!(error.says_first(expected), "{error}");
         }
         assert_eq!(hours(&read("a.csv", file(&[7; 4]).as_bytes(), &layout)), [4; 4]);
     }

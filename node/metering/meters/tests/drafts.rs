@@ -1,7 +1,7 @@
 //! A draft shows a file as it is, asks only what matters, and its answers are obeyed.
 
 use meters::Layout;
-use phrases::{Says as _, phrase};
+use phrases::{Only, Says as _, phrase};
 
 use crate::support::{answer, clock, guessing, load, quarters, read, read_or_draft, save, try_read};
 
@@ -130,7 +130,10 @@ fn consumption_that_is_nearly_always_negative_is_a_question_on_its_own_line() {
         }
     }
     let error = Layout::from_toml("columns.a = { negative = true }").expect_err("no direction");
-    assert_eq!(error.message(), r#""a": `negative` is "drawn" or "fed-in""#);
+    assert_eq!(
+        error.message(),
+        Only(phrase!(r#""a": `negative` is "drawn" or "fed-in""#))
+    );
 }
 
 #[test]
@@ -212,14 +215,12 @@ fn other_measurements_are_one_comment_and_unknown_units_are_questions() {
         .filter_map(|line| line.split('"').nth(1))
         .collect();
     assert_eq!(names, open, "{draft}");
-    let comment = format!(
-        "# Ignored, since they measure something else: {}\n",
-        known.join(", ")
+    let ignored = known.join(", ");
+    let comment = phrase!(
+        "# Ignored, since they measure something else: {ignored}\n",
+        ignored
     );
-    assert!(
-        draft.contains(&comment) && !draft.contains("Inverter No."),
-        "{draft}"
-    );
+    assert!(draft.says(comment) && !draft.contains("Inverter No."), "{draft}");
     let read = read("a.csv", &file, &answer(&draft, &[("Output (W)", "'fed-in'")]));
     assert_eq!(read.totals(), (0, (USED + 96 * 7 + 48) / 4));
 }

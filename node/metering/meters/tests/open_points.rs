@@ -5,7 +5,7 @@ use jiff::civil::date;
 use meters::{Error, Layout};
 use phrases::{Says as _, phrase};
 
-use crate::support::{Read, answer, load, quarters, read_by, surplus, workbook};
+use crate::support::{Read, answer, draft_in, load, quarters, read_by, surplus, workbook};
 
 const UTC: &str = "time_zone = 'UTC'\n";
 
@@ -40,8 +40,7 @@ fn refusal(file: &str, layout: &str) -> String {
 
 #[track_caller]
 fn draft(file: &str, layout: &str) -> String {
-    let message = refusal(file, layout);
-    message.split_once("these lines:\n").expect(&message).1.to_owned()
+    draft_in(&refusal(file, layout)).to_owned()
 }
 
 fn open_lines(draft: &str) -> Vec<&str> {
@@ -189,8 +188,12 @@ fn a_repetition_of_the_wrong_hour_names_the_clock_change_and_cannot_be_skipped()
     assert_eq!(totals(file(1), zone), (37_560, 0));
     for twice in [0, 2] {
         let message = refusal(&file(twice), zone);
-        let cause = format!("repeat the hour from 01:00, but the file repeats the hour from 0{twice}:00");
-        assert!(message.contains(&cause), "{message}");
+        let hour = format!("0{twice}:00");
+        let cause = phrase!(
+            "repeat the hour from 01:00, but the file repeats the hour from {hour}",
+            hour
+        );
+        assert!(message.says(cause), "{message}");
     }
 }
 

@@ -123,8 +123,8 @@ fn two_inverters() -> Roof {
 }
 
 fn warns_of(read: &Read, column: &str) -> bool {
-    let warning = format!("warning: assumed that {column} ");
-    read.summary.notes().iter().any(|note| note.starts_with(&warning))
+    let warning = phrase!("warning: assumed that {column} ", column);
+    read.summary.notes().iter().any(|note| note.says_first(warning))
 }
 
 #[test]

@@ -96,8 +96,9 @@ fn rows_at_any_other_distance_than_the_title_states_are_a_question() {
         let file = format!("Intervall: 15 min\nBeginn;Bezug (W)\n{}", rows.concat()).into_bytes();
 
         let asked = question("a.csv", &file, VIENNA).0;
+        let minutes = 15 * quarters;
         assert!(
-            asked.contains(&format!("the rows are {} apart", 15 * quarters)),
+            asked.says(phrase!("the rows are {minutes} apart", minutes)),
             "{asked}"
         );
         let read = read("a.csv", &file, &format!("{VIENNA}step_minutes = 15"));

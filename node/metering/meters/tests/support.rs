@@ -90,9 +90,7 @@ pub(crate) fn read_or_draft(name: &str, bytes: &[u8], layout: &str) -> Result<Re
         Ok(summary) => Ok(Read { values, summary }),
         Err(error) => {
             let message = error.to_string();
-            let (_, draft) = message
-                .split_once("these lines:\n")
-                .unwrap_or_else(|| panic!("no draft: {message}"));
+            let draft = draft_in(&message);
             draft.parse::<toml::Table>().expect(draft);
             Err(draft.to_owned())
         }
@@ -290,4 +288,12 @@ pub(crate) fn workbook(sheets: &[(&str, &str)]) -> Vec<u8> {
         "<?xml version=\"1.0\"?><Workbook xmlns=\"{namespace}\" xmlns:ss=\"{namespace}\">{sheets}</Workbook>"
     )
     .into_bytes()
+}
+
+/// The layout that a message drafts.
+#[track_caller]
+pub(crate) fn draft_in(message: &str) -> &str {
+    let heading = phrase!("these lines:\n");
+    assert!(message.says(heading), "no draft: {message}");
+    message.split_once(heading).expect(message).1
 }

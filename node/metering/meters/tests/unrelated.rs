@@ -9,7 +9,7 @@ use rand::seq::{IndexedRandom as _, SliceRandom as _};
 use rand::{RngExt as _, SeedableRng as _};
 use test_size::quick_or_full;
 
-use crate::support::clock;
+use crate::support::{clock, draft_in};
 
 const ROWS: usize = 48;
 const MAX_COLUMNS: usize = 30;
@@ -243,7 +243,7 @@ fn import(text: &str, layout: &str) -> Result<i64, String> {
             assert_eq!(report.problems, []);
             Ok(energy_wh)
         }
-        Err(Error::Ask { flag, .. }) => Err(flag.split_once("these lines:\n").expect(&flag).1.to_owned()),
+        Err(Error::Ask { flag, .. }) => Err(draft_in(&flag).to_owned()),
         Err(error) => panic!("{error}\n{text}"),
     }
 }

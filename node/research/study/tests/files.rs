@@ -99,7 +99,7 @@ fn hours_without_values_are_named() {
     );
     study.write(folder.path()).expect("written");
     let report = std::fs::read_to_string(folder.path().join("report.html")).expect("the report");
-    assert!(report.contains("\"missing\":[\"Anna: 12 quarter-hours"));
+    assert!(report.says(phrase!("\"missing\":[\"Anna: 12 quarter-hours")));
 }
 
 #[test]

@@ -66,7 +66,7 @@ fn all_terms() -> Vec<Terms> {
         reason,
         ..plain
     };
-    let market = Some("the market");
+    let market = Some(phrase!("the market"));
 
     vec![
         plain,
@@ -81,30 +81,30 @@ fn all_terms() -> Vec<Terms> {
         ),
         trading(
             "sharing = { key = 'fixed', price = '9 ct', shares = { bob = '50 %' } }",
-            Some("fixed key"),
+            Some(phrase!("fixed key")),
         ),
         trading("market = { kind = 'pay-as-bid' }", market),
         trading("market = { kind = 'uniform', bids = { random = 1 } }", market),
         trading("market = { kind = 'uniform', forecast = 'yesterday' }", market),
         tariffs("vat = '20 %'\nmonthly_community = '3 EUR'", None),
         tariffs("grid = '9 ct'\ngrid_community = '0 ct'", None),
-        tariffs("grid = '9 ct'", Some("grid fee")),
+        tariffs("grid = '9 ct'", Some(phrase!("grid fee"))),
         second_tariff("monthly = '5 EUR'", None),
-        second_tariff("vat = '50 %'", Some("tariffs differ")),
-        second_tariff("grid_community = '7 ct'", Some("grid fee")),
+        second_tariff("vat = '50 %'", Some(phrase!("tariffs differ"))),
+        second_tariff("grid_community = '7 ct'", Some(phrase!("grid fee"))),
         member("participation = '0 %'", Some("`participation`")),
-        member("from = '2026-06-02'", Some("dates")),
+        member("from = '2026-06-02'", Some(phrase!("dates"))),
         ppa("", None),
         ppa("delivery = 'as_available'", None),
-        ppa("delivery = 'firm'", Some("firm agreement")),
-        ppa("grid_community = '7 ct'", Some("grid fee")),
+        ppa("delivery = 'firm'", Some(phrase!("firm agreement"))),
+        ppa("grid_community = '7 ct'", Some(phrase!("grid fee"))),
         Terms {
             trading: Some(AUCTION),
             ..ppa("delivery = 'as_available'", None)
         },
         Terms {
             trading: Some(""),
-            ..ppa("", Some("only through agreements"))
+            ..ppa("", Some(phrase!("only through agreements")))
         },
         Terms {
             tariffs: "vat = '50 %'",
@@ -220,7 +220,7 @@ fn check_towns(seeds: u64) {
 
             if let Some(reason) = terms.reason {
                 assert!(
-                    gap.is_empty() && doubt.is_some_and(|doubt| doubt.contains(reason)),
+                    gap.is_empty() && doubt.is_some_and(|doubt| doubt.says(reason)),
                     "{context}"
                 );
                 plans_that_miss += u32::from(missed(&study) > ROUNDING);

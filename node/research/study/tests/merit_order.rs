@@ -227,13 +227,13 @@ fn an_order_or_a_priority_without_effect_is_warned_of() {
     for (list, expected) in [
         (
             "{ name = 'AD' }, { name = 'AC' }",
-            Some("v: listing named agreements in another order"),
+            Some(phrase!("v: listing named agreements in another order")),
         ),
         ("{ name = 'AC' }, { name = 'AD' }", None),
         ("{ name = 'AD', priority = 0 }, { name = 'AC' }", None),
         (
             "{ name = 'AD', priority = 2, delivery = 'firm', at_most = '1 Wh' }",
-            Some("v: `priority` can't hold back"),
+            Some(phrase!("v: `priority` can't hold back")),
         ),
     ] {
         let terms = ppa("AC", "") + &ppa("AD", "") + &format!("[[variant]]\nname = 'v'\nppa = [{list}]");
@@ -244,7 +244,7 @@ fn an_order_or_a_priority_without_effect_is_warned_of() {
             .warnings()
             .concat();
         assert!(
-            expected.map_or(warnings.is_empty(), |words| warnings.starts_with(words)),
+            expected.map_or(warnings.is_empty(), |words| warnings.says_first(words)),
             "{list}: {warnings}"
         );
     }

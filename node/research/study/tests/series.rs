@@ -56,7 +56,9 @@ fn one_draft_asks_for_the_zone_and_the_stamp_of_prices() {
         .replace("2026-06-01T10:00", "2026-06-01T09:00,1,1\n2026-06-01T10:00");
 
     let error = run(SPOT, "EUR/MWh", "", &file).err().expect("a question");
-    let (_, draft) = error.split_once("these lines:\n").expect(&error);
+    let heading = phrase!("these lines:\n");
+    assert!(error.says(heading), "{error}");
+    let (_, draft) = error.split_once(heading).expect(&error);
     let keys = draft
         .lines()
         .filter(|line| !line.starts_with('#'))

@@ -133,7 +133,7 @@ fn errors_name_the_line_and_the_remedy() {
         (
             "name = \"half each\"\n",
             "name = \"half each\"\nmember = [{ name = \"Cleo\" }]\n",
-            &["line 32: \"Cleo\": the members and their meters"],
+            &[phrase!("line 32: \"Cleo\": the members and their meters")],
         ),
         (
             "key = \"dynamic\"",

@@ -137,6 +137,7 @@ fn progress(statuses: &[Status]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
     use serde_json::json;
 
     use super::*;
@@ -149,14 +150,20 @@ mod tests {
                 "index": index, "signatures": 2, "certified": true, "count": 1, "root": digest, "previous": digest, "state": digest, "digest": digest,
             }}))
         };
-        let behind = "Node 3 is behind: it doesn't have block 8 yet.";
+        let behind = Only(phrase!("Node 3 is behind: it doesn't have block 8 yet."));
         assert_eq!(
             progress(&[status(1, 8, 1), status(2, 8, 1), status(3, 5, 2)]),
-            ["The newest block, 8, is the same on nodes 1 and 2.", behind]
+            [
+                Only(phrase!("The newest block, 8, is the same on nodes 1 and 2.")),
+                behind
+            ]
         );
         assert_eq!(
             progress(&[status(1, 8, 1), status(2, 8, 3), status(3, 5, 2)]),
-            ["The newest block, 8, differs between nodes 1 and 2.", behind]
+            [
+                Only(phrase!("The newest block, 8, differs between nodes 1 and 2.")),
+                behind
+            ]
         );
         assert!(progress(&[status(1, 8, 1), status(2, 8, 1)]).is_empty());
     }

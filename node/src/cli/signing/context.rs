@@ -114,12 +114,16 @@ impl Calendar {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
+
     use super::*;
 
     #[test]
     fn each_epoch_gets_one_date_in_order() {
         let dates = Calendar { epoch_ms: 900_000 }.dates(&[1_099_511_627_775, 96, 96]);
-        let expected = "Epoch 96 begins at 1970-01-02 00:00 UTC. Epoch 1099511627775 begins at a time after the year 9999.";
-        assert_eq!(dates.as_deref(), Some(expected));
+        let expected = phrase!(
+            "Epoch 96 begins at 1970-01-02 00:00 UTC. Epoch 1099511627775 begins at a time after the year 9999."
+        );
+        assert_eq!(dates.expect("dates"), Only(expected));
     }
 }

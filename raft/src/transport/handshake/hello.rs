@@ -424,7 +424,7 @@ mod tests {
             refused(older.into()),
             Only(phrase!("peer protocol 2 to 3; this node speaks 4"))
         );
-        assert_eq!(refused(with(10, 9)), "unknown lane 9");
+        assert_eq!(refused(with(10, 9)), Only(phrase!("unknown lane 9")));
         // Changing the lane, the sender, the disk id or the MAC itself invalidates the MAC.
         for at in [10, 50, 74, good.len() - 1] {
             assert_eq!(refused(with(at, 4)), WRONG_SECRET, "byte {at}");
@@ -515,12 +515,12 @@ mod tests {
         assert_eq!(common(4..=6, 5..=5), Ok(5));
         assert_eq!(common(5..=6, 4..=9), Ok(6));
         assert_eq!(
-            common(5..=6, 4..=4),
-            Err("peer protocol 5 to 6; this node speaks 4".into())
+            common(5..=6, 4..=4).expect_err("too new"),
+            Only(phrase!("peer protocol 5 to 6; this node speaks 4"))
         );
         assert_eq!(
-            common(3..=3, 4..=5),
-            Err("peer protocol 3; this node speaks 4 to 5".into())
+            common(3..=3, 4..=5).expect_err("too old"),
+            Only(phrase!("peer protocol 3; this node speaks 4 to 5"))
         );
         assert!(common(RangeInclusive::new(9, 4), 4..=5).is_err(), "no range");
     }

@@ -432,6 +432,8 @@ impl Lasting {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
+
     use super::Ending::{Acknowledged, GivenUp, Unanswered};
     use super::*;
     use crate::consensus::situation::Condition;
@@ -528,8 +530,8 @@ mod tests {
         let mut evidence = Evidence::default();
         lasting.add_evidence(&mut evidence);
         assert_eq!(
-            evidence.describe(Checker::CertificateProgress).as_deref(),
-            Ok("1 block certified in time")
+            evidence.describe(Checker::CertificateProgress).expect("evidence"),
+            Only(phrase!("1 block certified in time"))
         );
     }
 

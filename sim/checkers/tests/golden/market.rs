@@ -207,41 +207,43 @@ fn response(history: &mut Services, number: usize) -> &mut Value {
 type Defect = (u8, &'static str, fn(&mut Results, &mut Services));
 
 #[rustfmt::skip]
-const DEFECTS: &[Defect] = &[
-    (1, "accepted, but not cleared", |r, _| r.clearings[0].positions.truncate(1)),
-    (1, "cleared, but not accepted", |r, _| r.accepted.truncate(2)),
-    (1, "acknowledged, but not cleared", |_, h| h.orders[3].outcome = Outcome::Done),
-    (1, "not in the log", |_, h| h.orders[0].placed.epoch = 3),
-    (1, "refused, but cleared", |_, h| h.orders[1].outcome = Outcome::Refused(409, String::new())),
-    (1, "that the log lacks", |_, h| response(h, 0)["orders"] = json!([])),
-    (1, "after revision 2", |_, h| response(h, 0)["revision"] = json!(0)),
-    (2, "0 ms after the gate", |r, _| r.accepted[2].at = 900_000),
-    (2, "precedes its gate", |r, _| r.clearings[0].cleared_at -= 1),
-    (2, "exists twice", |r, _| r.clearings.extend_from_within(..)),
-    (2, "not cleared at its gate", |r, _| r.clearings.clear()),
-    (2, "n1's book", |_, h| response(h, 1)["orders"][0]["filled"] = json!(600)),
-    (3, "other terms", |r, _| r.clearings[0].terms.imbalance_buy += 1),
-    (3, "for 999 Wh", |r, _| r.clearings[0].positions[0].placed.orders[0].energy -= 1),
-    (3, "at 150001", |r, _| r.clearings[0].positions[0].placed.orders[0].price += 1),
-    (3, "pays 150001", |r, _| r.clearings[0].positions[1].results[0].payment += 1),
-    (4, "leaves a bid", |r, _| r.clearings[0].positions.iter_mut().for_each(|p| p.results[0].energy -= 1)),
-    (5, "sell 999 Wh", |r, _| r.clearings[0].positions[0].results[0].energy -= 1),
-    (5, "surplus of 1", |r, _| r.clearings[0].surplus = 1),
-    (5, "not the sum", |r, _| r.clearings[0].positions[0].payment += 1),
-    (5, "don't mirror", |_, h| h.bills[1].bill = json!({})),
-    (6, "replaced revision 2", |r, _| r.accepted.swap(0, 1)),
-    (6, "order of admission", |r, _| r.clearings[0].positions.reverse()),
-    (7, "delivers 199 Wh", |r, _| statement(r, "contract").energy -= 1),
-    (7, "with 1 g", |r, _| statement(r, "contract").co2 += 1),
-    (8, "and 0 Wh are imbalance", |r, _| r.sealed[0].imbalances.clear()),
-    (8, "off by -600 Wh", |r, _| statement(r, "residual").energy = 0),
-    (8, "draws 1 Wh from its supplier", |r, _| statement(r, "metered").energy -= 1),
-    (8, "0 Wh back 600 Wh", |r, _| statement(r, "metered").energy = 0),
-    (9, "earns 60000", |r, _| r.sealed[0].imbalances.values_mut().for_each(|imbalance| imbalance.payment = 0)),
-    (10, "a study's", |r, _| r.clearings[0].positions[0].results[0].payment += 1),
-    (11, "draws -200 Wh from its supplier", |r, _| r.sealed[0].contracts.clear()),
-    (11, "draws -1 Wh from its supplier", |r, _| statement(r, "metered").energy += 1),
-];
+fn defects() -> Vec<Defect> {
+    vec![
+        (1, phrase!("accepted, but not cleared"), |r, _| r.clearings[0].positions.truncate(1)),
+        (1, phrase!("cleared, but not accepted"), |r, _| r.accepted.truncate(2)),
+        (1, phrase!("acknowledged, but not cleared"), |_, h| h.orders[3].outcome = Outcome::Done),
+        (1, phrase!("not in the log"), |_, h| h.orders[0].placed.epoch = 3),
+        (1, phrase!("refused, but cleared"), |_, h| h.orders[1].outcome = Outcome::Refused(409, String::new())),
+        (1, phrase!("that the log lacks"), |_, h| response(h, 0)["orders"] = json!([])),
+        (1, phrase!("after revision 2"), |_, h| response(h, 0)["revision"] = json!(0)),
+        (2, phrase!("0 ms after the gate"), |r, _| r.accepted[2].at = 900_000),
+        (2, phrase!("precedes its gate"), |r, _| r.clearings[0].cleared_at -= 1),
+        (2, phrase!("exists twice"), |r, _| r.clearings.extend_from_within(..)),
+        (2, phrase!("not cleared at its gate"), |r, _| r.clearings.clear()),
+        (2, phrase!("n1's book"), |_, h| response(h, 1)["orders"][0]["filled"] = json!(600)),
+        (3, phrase!("other terms"), |r, _| r.clearings[0].terms.imbalance_buy += 1),
+        (3, phrase!("for 999 Wh"), |r, _| r.clearings[0].positions[0].placed.orders[0].energy -= 1),
+        (3, phrase!("at 150001"), |r, _| r.clearings[0].positions[0].placed.orders[0].price += 1),
+        (3, phrase!("pays 150001"), |r, _| r.clearings[0].positions[1].results[0].payment += 1),
+        (4, phrase!("leaves a bid"), |r, _| r.clearings[0].positions.iter_mut().for_each(|p| p.results[0].energy -= 1)),
+        (5, phrase!("sell 999 Wh"), |r, _| r.clearings[0].positions[0].results[0].energy -= 1),
+        (5, phrase!("surplus of 1"), |r, _| r.clearings[0].surplus = 1),
+        (5, phrase!("not the sum"), |r, _| r.clearings[0].positions[0].payment += 1),
+        (5, phrase!("don't mirror"), |_, h| h.bills[1].bill = json!({})),
+        (6, phrase!("replaced revision 2"), |r, _| r.accepted.swap(0, 1)),
+        (6, phrase!("order of admission"), |r, _| r.clearings[0].positions.reverse()),
+        (7, phrase!("delivers 199 Wh"), |r, _| statement(r, "contract").energy -= 1),
+        (7, phrase!("with 1 g"), |r, _| statement(r, "contract").co2 += 1),
+        (8, phrase!("and 0 Wh are imbalance"), |r, _| r.sealed[0].imbalances.clear()),
+        (8, phrase!("off by -600 Wh"), |r, _| statement(r, "residual").energy = 0),
+        (8, phrase!("draws 1 Wh from its supplier"), |r, _| statement(r, "metered").energy -= 1),
+        (8, phrase!("0 Wh back 600 Wh"), |r, _| statement(r, "metered").energy = 0),
+        (9, phrase!("earns 60000"), |r, _| r.sealed[0].imbalances.values_mut().for_each(|imbalance| imbalance.payment = 0)),
+        (10, phrase!("a study's"), |r, _| r.clearings[0].positions[0].results[0].payment += 1),
+        (11, phrase!("draws -200 Wh from its supplier"), |r, _| r.sealed[0].contracts.clear()),
+        (11, phrase!("draws -1 Wh from its supplier"), |r, _| statement(r, "metered").energy += 1),
+    ]
+}
 
 #[test]
 fn each_law_detects_a_result_that_breaks_it() {
@@ -249,11 +251,11 @@ fn each_law_detects_a_result_that_breaks_it() {
     assert_eq!(check::<Product>(&valid.0, &valid.1), [""; 0]);
     let imbalance = valid.0.sealed[0].imbalances["s"];
     assert_eq!((imbalance.energy, imbalance.payment), (400, 180_000));
-    for (law, part, damage) in DEFECTS {
+    for (law, part, damage) in defects() {
         let (mut results, mut history) = valid.clone();
         damage(&mut results, &mut history);
         let found = check::<Product>(&results, &history);
-        let is_expected = |what: &String| what.says_first(phrase!("law {law} ", law)) && what.contains(part);
+        let is_expected = |what: &String| what.says_first(phrase!("law {law} ", law)) && what.says(part);
         assert!(found.iter().any(is_expected), "law {law}, `{part}`: {found:#?}");
     }
 }

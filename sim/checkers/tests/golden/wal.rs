@@ -515,13 +515,15 @@ fn an_idle_node_keeps_no_obsolete_files() {
     );
     assert_one(violations(4, &[4], 0, &needed), phrase!("segments 1 and 2"));
     let more = [0, 2, 3];
+    let kept = archived(0);
     assert_one(
         violations(3, &[3], 0, &more),
-        &format!("keeps {} and 1 more files", archived(0)),
+        phrase!("keeps {kept} and 1 more files", kept),
     );
+    let missing = archived(2);
     assert_one(
         violations(3, &[3], 0, &[]),
-        &format!("is missing {}", archived(2)),
+        phrase!("is missing {missing}", missing),
     );
     // The last segment is still being appended to, so it stays even if all its entries are purged.
     let disk = Files::default();

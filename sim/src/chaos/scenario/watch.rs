@@ -274,6 +274,8 @@ impl<'a> Watch<'a> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
+
     use super::*;
 
     #[test]
@@ -300,8 +302,11 @@ mod tests {
             seen.observations
                 .violations
                 .iter()
-                .map(|violation| &violation.what),
+                .map(|violation| violation.what.as_str()),
         );
-        assert_eq!(violations, ["block 7 has the digest c on n2, but b on n1"]);
+        assert_eq!(
+            violations,
+            [Only(phrase!("block 7 has the digest c on n2, but b on n1"))]
+        );
     }
 }

@@ -239,6 +239,8 @@ pub(super) fn check_minority_refuses(events: &[Event]) -> Verdict {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
+
     use super::*;
     use crate::faults::timeline::AttemptResult;
     use crate::report::test_events::{self, newest_block};
@@ -276,13 +278,18 @@ mod tests {
             judge(attempt(9_500, 1, 7_000, AttemptResult::Done)).is_met(),
             "the write may have been committed after the heal"
         );
-        assert_eq!(
-            judge(attempt(7_500, 1, 7_000, AttemptResult::NoResponse)),
-            Verdict::Met("1 write sent to n1, none acknowledged".into())
+        let unanswered = judge(attempt(7_500, 1, 7_000, AttemptResult::NoResponse));
+        let evidence = phrase!("1 write sent to n1, none acknowledged");
+        assert!(
+            matches!(&unanswered, Verdict::Met(text) if *text == Only(evidence)),
+            "{unanswered:?}"
         );
-        assert_eq!(
-            check_minority_refuses(&[heal]),
-            Verdict::NotChecked("no partition created a minority".into())
+
+        let undivided = check_minority_refuses(&[heal]);
+        let reason = phrase!("no partition created a minority");
+        assert!(
+            matches!(&undivided, Verdict::NotChecked(text) if *text == Only(reason)),
+            "{undivided:?}"
         );
     }
 

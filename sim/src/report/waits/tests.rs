@@ -128,9 +128,10 @@ fn an_outage_lasts_from_the_first_waiting_write_to_the_next_confirmation() {
         write(8_000, 8_010, Done),
     ];
     let detail = measure(&second_fault).unwrap().detail;
+    let step = <Partition>::Shatter;
     assert_eq!(
         detail,
-        format!("that was after the step at 4s ({})", <Partition>::Shatter)
+        Only(phrase!("that was after the step at 4s ({step})", step))
     );
 }
 

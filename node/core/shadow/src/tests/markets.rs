@@ -3,6 +3,7 @@
 
 use ledger::Event;
 use ledger::market::OrderList;
+use phrases::{Says as _, phrase};
 
 use super::*;
 use crate::testing::{open_market, order_list};
@@ -130,17 +131,17 @@ fn a_missing_early_or_wrong_clearing_is_an_alarm() {
         let mut applied = both.ledger.apply(99, &tick(done));
         change(&mut applied.events);
         let alarm = both.shadow.entry(&tick(logged), &applied).expect_err("an alarm");
-        assert!(alarm.starts_with("clearing of a21/1: "), "{alarm}");
+        assert!(alarm.says_first(phrase!("clearing of a21/1: ")), "{alarm}");
         alarm
     };
-    assert!(alarm(ordered(), QUARTER, QUARTER - 1, |_| {}).contains("omitted"));
-    assert!(alarm(ordered(), QUARTER - 1, QUARTER, |_| {}).contains("not due"));
+    assert!(alarm(ordered(), QUARTER, QUARTER - 1, |_| {}).says(phrase!("omitted")));
+    assert!(alarm(ordered(), QUARTER - 1, QUARTER, |_| {}).says(phrase!("not due")));
     let overcharge = |events: &mut [Event]| {
         if let Event::Cleared(cleared) = &mut events[0] {
             Arc::make_mut(cleared).positions[0].fill.payment += 1;
         }
     };
-    assert!(alarm(ordered(), QUARTER, QUARTER, overcharge).contains("other orders or fills"));
+    assert!(alarm(ordered(), QUARTER, QUARTER, overcharge).says(phrase!("other orders or fills")));
 
     // Make the ledger apply a different order than the logged one.
     let mut both = ordered();
@@ -153,6 +154,7 @@ fn a_missing_early_or_wrong_clearing_is_an_alarm() {
         .entry(&logged, &applied)
         .expect("orders have no event");
     assert!(
-        alarm(both, QUARTER, QUARTER, |_| {}).contains("volume is 80 as recomputed, and 81 in the ledger")
+        alarm(both, QUARTER, QUARTER, |_| {})
+            .says(phrase!("volume is 80 as recomputed, and 81 in the ledger"))
     );
 }

@@ -21,6 +21,7 @@ use ledger::{
     Action, Applied, AssetId, Body, Digest, Entry, Epoch, GramsCo2, Label, Ledger, PublicKey, Settlement,
     Timestamp, Wh,
 };
+use phrases::{Says as _, phrase};
 use proptest::prelude::*;
 
 use super::shadow_ledger::ShadowLedger;
@@ -366,7 +367,7 @@ fn an_allocation_that_fails_in_the_shadow_ledger_raises_an_alarm() {
     assert!(
         alarm
             .as_ref()
-            .is_err_and(|text| text.starts_with("the allocation of epoch 0 failed")),
+            .is_err_and(|text| text.says_first(phrase!("the allocation of epoch 0 failed"))),
         "{alarm:?}"
     );
 }
@@ -394,7 +395,7 @@ fn an_allocation_that_fails_in_the_ledger_is_an_alarm() {
     assert!(
         alarm
             .as_ref()
-            .is_err_and(|text| text.starts_with("the allocation of epoch 0 failed")),
+            .is_err_and(|text| text.says_first(phrase!("the allocation of epoch 0 failed"))),
         "{alarm:?}"
     );
 }

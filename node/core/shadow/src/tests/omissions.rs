@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::roster::{RosterBatch, Row, roster_id};
 use ledger::{Action, Applied, Body, Entry, Epoch, Event, GramsCo2, Outcome, Refusal, Timestamp};
+use phrases::{Only, Says as _, phrase};
 
 use super::{Both, action, asset, epoch, founded, meters, seal_epoch, settle, settlement, trading};
 use crate::testing;
@@ -58,8 +59,8 @@ fn omitting_the_seal_of_an_open_asset_raises_an_alarm() {
                 both.apply(signed(action)).expect("no alarm");
             }
             let alarm = alarm(&mut both, signed(seal_epoch(0)), signed(done), |_| {});
-            let expected = format!("the ledger omitted the seal of {missing},");
-            assert!(alarm.starts_with(&expected), "rules {rules}: {alarm}");
+            let expected = phrase!("the ledger omitted the seal of {missing},", missing);
+            assert!(alarm.says_first(expected), "rules {rules}: {alarm}");
         }
     }
 }
@@ -93,13 +94,13 @@ fn omitting_an_epoch_or_a_seal_of_a_range_raises_an_alarm() {
         let (mut both, whole, part) = booked();
         assert_eq!(
             alarm(&mut both, whole, part, |_| {}),
-            "the ledger omitted epoch 1 of a range"
+            Only(phrase!("the ledger omitted epoch 1 of a range"))
         );
 
         let (mut both, whole, part) = booked();
         let alarm = alarm(&mut both, whole, part, claim_an_empty_epoch);
         assert!(
-            alarm.starts_with("the ledger omitted the seal of a1/1,"),
+            alarm.says_first(phrase!("the ledger omitted the seal of a1/1,")),
             "{alarm}"
         );
     }
@@ -123,7 +124,7 @@ fn omitting_a_due_asset_without_open_statements_raises_an_alarm() {
     }
     let alarm = alarm(&mut both, signed(seal_epoch(0)), signed(seal_epoch(7)), |_| {});
     assert!(
-        alarm.starts_with("the ledger omitted the seal of a1/0,"),
+        alarm.says_first(phrase!("the ledger omitted the seal of a1/0,")),
         "{alarm}"
     );
 }
@@ -133,7 +134,7 @@ fn a_missing_block_or_a_missing_seal_of_one_asset_is_an_alarm() {
     let (mut both, mut signed) = trading();
     let body = signed(seal_epoch(0));
     let said = alarm(&mut both, body.clone(), body, |applied| applied.block = None);
-    assert_eq!(said, "the ledger omitted the block of 2 seals");
+    assert_eq!(said, Only(phrase!("the ledger omitted the block of 2 seals")));
 
     let seal = Action::Seal {
         asset: asset(1),
@@ -150,7 +151,7 @@ fn a_missing_block_or_a_missing_seal_of_one_asset_is_an_alarm() {
             applied.block = None;
         });
         assert!(
-            said.starts_with("the ledger omitted the seal") && said.contains("a1/0"),
+            said.says_first(phrase!("the ledger omitted the seal")) && said.contains("a1/0"),
             "{said}"
         );
     }

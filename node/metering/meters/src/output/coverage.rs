@@ -343,6 +343,8 @@ impl Clock {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
+
     use super::*;
 
     fn epochs(which: &[i64]) -> Epochs {
@@ -368,7 +370,9 @@ mod tests {
         let words = Clock::of(Some("Europe/Vienna")).missing("Anna", &found[0]);
         assert_eq!(
             words,
-            "Anna: 28 quarter-hours missing, 2 January 01:45–02:00, 2 January 02:45–09:30"
+            Only(phrase!(
+                "Anna: 28 quarter-hours missing, 2 January 01:45–02:00, 2 January 02:45–09:30"
+            ))
         );
     }
 
@@ -405,7 +409,9 @@ mod tests {
         let gap = 1_928_540..1_928_548;
         assert_eq!(
             Clock::of(None).missing("a", std::slice::from_ref(&gap)),
-            "a: 8 quarter-hours missing, 31 December 2024 23:00 – 1 January 2025 01:00"
+            Only(phrase!(
+                "a: 8 quarter-hours missing, 31 December 2024 23:00 – 1 January 2025 01:00"
+            ))
         );
     }
 }

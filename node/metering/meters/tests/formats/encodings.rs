@@ -60,7 +60,8 @@ fn a_file_that_leaves_utf8_is_refused_with_the_line() {
         let start = format!("{HEADING}{}", rows("Zoë"));
         let middle = &ascii_table(count)[HEADING.len()..];
         let file = [start.as_bytes(), middle, &encoded(&rows("Hélène"), WINDOWS_1252)].concat();
-        assert_refused(file, &format!("line {} is not in UTF-8", 2 * count + 4));
+        let line = 2 * count + 4;
+        assert_refused(file, phrase!("line {line} is not in UTF-8", line));
     }
 }
 

@@ -1,6 +1,6 @@
 //! Invalid lines, and the terms that lines rule out. Each error names its line in the file.
 
-use phrases::phrase;
+use phrases::{Says as _, phrase};
 use study::{Operation, Source};
 
 use super::{ISLAND, SHARING, TARIFF};
@@ -45,7 +45,7 @@ fn lines_must_form_one_tree() {
         ),
         (
             "[[variant]]\nname = 'v'\nline = [{ name = 'root', parent = 'root' }] #!",
-            "v: [[line]] \"root\": the parents form a cycle",
+            phrase!("v: [[line]] \"root\": the parents form a cycle"),
         ),
         (
             "[[variant]]\nname = 'v'\nline = [{ name = 'rot', import = '1 kW' }] #!",
@@ -119,7 +119,8 @@ fn only_a_variant_without_lines_can_be_operated() {
         ..Source::default()
     };
     let error = Operation::of(&source, None).expect_err("refused").to_string();
-    let expected = format!("line {}: only a study can have `line`", head.lines().count() + 1);
-    assert!(error.starts_with(&expected), "{error}");
+    let number = head.lines().count() + 1;
+    let expected = phrase!("line {number}: only a study can have `line`", number);
+    assert!(error.says_first(expected), "{error}");
     Operation::of(&source, Some("real")).expect("accepted");
 }

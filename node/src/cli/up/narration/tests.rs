@@ -2,7 +2,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use calls::leader::example_status;
-use phrases::{Says as _, phrase};
+use phrases::{Only, Says as _, phrase};
 use protocol::response::node::status::Status;
 use serde_json::json;
 use server::fault_injection::FaultKind;
@@ -146,23 +146,31 @@ fn a_deposed_leader_a_lost_majority_and_the_recovery_are_each_reported_once() {
     let mut scene = Scene::new();
     scene.statuses[1].leader = Some(2);
     scene.statuses[1].term = 3;
-    assert_eq!(scene.watch(), ["Node 2 leads instead of node 1, in term 3."]);
+    assert_eq!(
+        scene.watch(),
+        [Only(phrase!("Node 2 leads instead of node 1, in term 3."))]
+    );
 
     scene.inject(Some((2, FaultKind::Stop)));
     scene.statuses.truncate(1);
-    assert_eq!(scene.watch(), ["Node 3 doesn't respond. See data/node-3/log."]);
+    assert_eq!(
+        scene.watch(),
+        [Only(phrase!("Node 3 doesn't respond. See data/node-3/log."))]
+    );
     scene.statuses[0].majority = false;
     assert_eq!(
         scene.watch(),
-        ["The cluster has lost its majority, so it accepts no writes and seals nothing."]
+        [Only(phrase!(
+            "The cluster has lost its majority, so it accepts no writes and seals nothing."
+        ))]
     );
 
     scene.statuses = vec![at(1, 5), at(3, 5)];
     assert_eq!(
         scene.watch(),
         [
-            "The cluster has a majority again, and accepts writes.",
-            "Node 3 has caught up."
+            Only(phrase!("The cluster has a majority again, and accepts writes.")),
+            Only(phrase!("Node 3 has caught up."))
         ]
     );
 }
@@ -178,12 +186,12 @@ fn a_block_that_waits_for_signatures_is_reported_again_when_it_has_them() {
     }
     let said = scene.watch().concat();
     assert!(
-        said.says(phrase!("1 of 2 signatures")) && !said.contains("Certified"),
+        said.says(phrase!("1 of 2 signatures")) && said.omits(phrase!("Certified")),
         "{said}"
     );
 
     scene.reach([6; 3]);
-    assert_eq!(scene.watch(), ["Block 6 is now certified."]);
+    assert_eq!(scene.watch(), [Only(phrase!("Block 6 is now certified."))]);
 }
 
 #[test]

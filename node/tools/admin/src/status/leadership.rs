@@ -36,13 +36,14 @@ pub fn problems(statuses: &[&Status], confirmed: Option<u64>) -> Vec<Problem> {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
     use serde_json::json;
 
     use super::*;
 
     #[test]
     fn only_a_ready_node_that_follows_the_confirmed_leader_is_healthy() {
-        let unconfirmed = Some("node 1 has no leader that a majority has confirmed");
+        let unconfirmed = Some(phrase!("node 1 has no leader that a majority has confirmed"));
         for (fields, confirmed, expected) in [
             (json!({"missing": []}), Some(1), None),
             (json!({"missing": ["alarm: x"], "alarms": ["x"]}), Some(1), None),
@@ -52,12 +53,15 @@ mod tests {
             (
                 json!({"missing": ["x"]}),
                 Some(1),
-                Some("node 1 hasn't caught up since its start"),
+                Some(phrase!("node 1 hasn't caught up since its start")),
             ),
         ] {
             let found = problems(&[&crate::status::example_status(&fields)], confirmed).pop();
-            let expected = expected.map(|text| Failure::Unavailable(text.to_owned()));
-            assert_eq!(found.map(|problem| problem.failure), expected, "{fields}");
+            match (found.map(|problem| problem.failure), expected) {
+                (Some(Failure::Unavailable(text)), Some(words)) => assert_eq!(text, Only(words), "{fields}"),
+                (None, None) => {}
+                (failure, _) => panic!("{fields}: {failure:?} instead of {expected:?}"),
+            }
         }
     }
 }

@@ -89,6 +89,8 @@ fn advance(blocks: &BTreeMap<Hash, Block>, tip: &mut Hash, block: Hash) -> Optio
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
+
     use super::*;
 
     /// Blocks 1, 2 and 3 form a chain. Blocks 4 and 5 fork after block 1, and block 6 has no common ancestor
@@ -134,10 +136,11 @@ mod tests {
         }
         assert_eq!(chains.signatures(), 2);
         assert!(chains.has_signed(3, [2; 32]) && !chains.has_signed(4, [2; 32]));
-        let message = "n3 signed block 20 of one chain and block 25 of another";
+        let (checker, message) = chains.signed(3, [5; 32]).expect("a violation");
+        assert_eq!(checker, Checker::OneChain);
         assert_eq!(
-            chains.signed(3, [5; 32]),
-            Some((Checker::OneChain, message.to_owned()))
+            message,
+            Only(phrase!("n3 signed block 20 of one chain and block 25 of another"))
         );
     }
 }

@@ -84,7 +84,7 @@ fn a_refused_batch_says_which_row_and_why() {
             "root_is_no_meter",
             "[1].meterId",
             "\"eaf_generic_balancegroup\"",
-            "a meter",
+            phrase!("a meter"),
         ),
         (
             settlement("a", SECONDS, 1, 0),
@@ -92,14 +92,14 @@ fn a_refused_batch_says_which_row_and_why() {
             "out_of_range",
             "[1].epoch",
             "1766563200",
-            "epoch 1962848",
+            phrase!("epoch 1962848"),
         ),
     ];
     for (nonce, (bad, status, code, field, value, right)) in (0..).zip(cases) {
         for got in sent(&client, &[good.clone(), bad], nonce) {
             is_error(&got, status, code, Some(field));
             let (got, expected) = said(&got);
-            assert!(got == value && expected.contains(right), "{got}: {expected}");
+            assert!(got == value && expected.says(right), "{got}: {expected}");
         }
     }
     let json = [("content-type", "application/json")];

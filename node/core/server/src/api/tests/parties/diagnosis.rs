@@ -61,8 +61,11 @@ fn diagnosis(client: &Client, actor: Actor) -> String {
 }
 
 /// The words for a meter's missing value, as they are in JSON.
-fn lacks(meter: &str) -> String {
-    format!(r#"values of \"{meter}\" are missing in 1 metering interval"#)
+fn lacks(meter: &str) -> &'static str {
+    phrase!(
+        r#"values of \"{meter}\" are missing in 1 metering interval"#,
+        meter
+    )
 }
 
 #[test]
@@ -73,14 +76,14 @@ fn a_buyer_learns_that_a_rival_is_silent_but_not_who_and_nothing_of_a_stranger()
         let found = diagnosis(&client, Counterparty);
         for part in [
             "brook",
-            r#"\"probe\", or a change of it, awaits"#,
+            phrase!(r#"\"probe\", or a change of it, awaits"#),
             phrase!("values of other meters are missing,"),
             r#""mentions":[["ppa","list"],["pending"]]"#,
         ] {
             assert!(found.says(part), "{found}");
         }
         assert!(!found.contains("far/") && !found.contains("creek"), "{found}");
-        assert!(diagnosis(&client, ReaderOfAll).contains(&lacks(RIVAL)));
+        assert!(diagnosis(&client, ReaderOfAll).says(lacks(RIVAL)));
 
         report(&client, RIVAL, FUTURE + 1, 2, "l");
         let expected = diagnosis(&client, Counterparty);
@@ -99,7 +102,7 @@ fn a_buyer_learns_that_a_rival_is_silent_but_not_who_and_nothing_of_a_stranger()
 #[test]
 fn a_buyer_learns_of_its_sellers_gap_but_not_its_value() {
     let client = cluster(None);
-    assert!(diagnosis(&client, Counterparty).contains(&lacks(SELLER)));
+    assert!(diagnosis(&client, Counterparty).says(lacks(SELLER)));
 
     report(&client, SELLER, FUTURE + 1, 0, "l");
     let expected = diagnosis(&client, Counterparty);
@@ -114,11 +117,8 @@ fn a_partners_labels_are_never_named() {
     report(&client, SELLER, FUTURE, 3, "secret");
 
     let found = diagnosis(&client, Counterparty);
-    assert!(
-        found.contains(&lacks(SELLER)) && !found.contains("secret"),
-        "{found}"
-    );
-    assert!(diagnosis(&client, ReaderOfAll).contains(r#"(labelled \"secret\")"#));
+    assert!(found.says(lacks(SELLER)) && !found.contains("secret"), "{found}");
+    assert!(diagnosis(&client, ReaderOfAll).says(phrase!(r#"(labelled \"secret\")"#)));
 }
 
 #[test]
@@ -136,7 +136,7 @@ fn a_seller_who_may_read_its_buyer_learns_what_its_own_bill_says_and_no_more() {
         report(&client, SELLER, FUTURE + 1, -7, "l");
 
         // The route names only the nearest meter.
-        assert!(diagnosis(&client, Operator).contains(&lacks(RIVAL)));
+        assert!(diagnosis(&client, Operator).says(lacks(RIVAL)));
         report(&client, RIVAL, FUTURE + 1, 5, "l");
 
         let found = diagnosis(&client, Operator);
@@ -145,7 +145,7 @@ fn a_seller_who_may_read_its_buyer_learns_what_its_own_bill_says_and_no_more() {
             !found.contains("stranger") && !found.contains("beyond"),
             "{found}"
         );
-        assert!(diagnosis(&client, ReaderOfAll).contains(&lacks(STRANGER)));
+        assert!(diagnosis(&client, ReaderOfAll).says(lacks(STRANGER)));
     }
 }
 
@@ -163,11 +163,8 @@ fn an_unreadable_meter_is_reported_under_the_partners_name() {
     report(&client, SELLER, FUTURE + 1, 2, "l");
 
     let found = diagnosis(&client, Counterparty);
-    assert!(
-        found.contains(&lacks(SELLER)) && !found.contains("turbine"),
-        "{found}"
-    );
-    assert!(diagnosis(&client, ReaderOfAll).contains(&lacks("coop/turbine")));
+    assert!(found.says(lacks(SELLER)) && !found.contains("turbine"), "{found}");
+    assert!(diagnosis(&client, ReaderOfAll).says(lacks("coop/turbine")));
 }
 
 #[test]
@@ -259,8 +256,8 @@ fn what_waits_is_reported_to_every_key_if_it_reaches_the_period() {
         );
 
         for found in [Counterparty, ReaderOfAll].map(|actor| diagnosis(&client, actor)) {
-            for part in [r#"\"brook\", or a change of it"#, r#""code":"proposed""#] {
-                assert_eq!(found.contains(part), is_reported, "{found}");
+            for part in [phrase!(r#"\"brook\", or a change of it"#), r#""code":"proposed""#] {
+                assert_eq!(found.says(part), is_reported, "{found}");
             }
         }
     }
