@@ -32,6 +32,8 @@
 //!   files up to 0.12.0. Made by `compact.sh`.
 //! - `invoice.tar.gz`: a seller's invoices with their proofs, and the buyer's packed proofs. Made by
 //!   `invoice.sh`.
+//! - `accepted.tar.gz`: a node with a time zone, its bills, invoices and study results with accepted causes,
+//!   and the keys of a cluster that has never run. Made by `accepted.sh`.
 //! - `simulator.tar.gz`: a scenario whose program calls `/sim/site` and `/sim/exchange`, and the responses.
 //!   Made by `simulator.sh`.
 //! - `backing.tar.gz`: a node and bills with imbalance that only rules 4 charge. Made once, by `backing.sh`.
@@ -55,6 +57,7 @@
 //! - `sim/tests/compat` has the simulator's flags and scenario words.
 //! - `node/clients/python/tests/test_compat.py` has the Python calls.
 
+mod accepted;
 mod adopted;
 mod cleared;
 mod clients;
