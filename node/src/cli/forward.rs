@@ -44,7 +44,7 @@ pub(super) struct Forward {
     connection: Connection,
 }
 
-const EXAMPLE: &str = r#"An example of the file (docs/reference/forwarder-file.md has all keys):
+const EXAMPLE: &str = r#"An example of the file (docs/reference/forwarder.md has all keys):
 
   [mqtt]
   url = "mqtt://localhost"

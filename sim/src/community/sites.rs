@@ -1,5 +1,5 @@
 //! The members' meters and batteries during a run with the cluster's market. Agents reach them without the
-//! network, so no fault keeps an agent from its own site (docs/reference/scenario-programs.md).
+//! network, so no fault keeps an agent from its own site (docs/reference/community-scenarios.md).
 
 use std::cell::RefCell;
 use std::rc::Rc;

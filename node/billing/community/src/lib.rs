@@ -2,7 +2,7 @@
 //! has sealed.
 //!
 //! A [`Run`] bills each member what is due to date less what was [`Billed`] to date, and gives it an
-//! [`Invoice`] with a [`Proof`]. `docs/reference/community-invoices.md` has the rules. Studies use the same
+//! [`Invoice`] with a [`Proof`]. `docs/reference/community-billing.md` has the rules. Studies use the same
 //! arithmetic, in [`money`].
 //! [`Proof::verify`] says what a member can check offline.
 //!

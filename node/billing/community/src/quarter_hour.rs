@@ -1,6 +1,6 @@
 //! Prices one quarter-hour: first the agreements, then sharing, then the fees.
 //!
-//! The rules are in docs/reference/community-invoices.md, "What is billed".
+//! The rules are in docs/reference/community-billing.md, "What is billed".
 
 use allocation::apportion;
 
@@ -413,7 +413,7 @@ impl<'a> QuarterHour<'a> {
             return Ok(());
         }
 
-        // A missing price is an error even if nothing is shared. See "Missing values" in
+        // A missing price is an error even if nothing is shared. See "Checks of a final run" in
         // docs/reference/community-billing.md.
         let pricing = match sharing.price.at(self.moment) {
             Some(Rate::Rule(rule)) => Pricing::Rule(*rule),

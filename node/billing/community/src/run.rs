@@ -1,6 +1,6 @@
 //! A billing run: each member owes what is due to date, less what was billed to date.
 //!
-//! The rules are in docs/reference/community-invoices.md, "Corrections" and "Rounding".
+//! The rules are in docs/reference/community-billing.md, "Corrections" and "Rounding".
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
 //! `POST /sim/exchange`, through which one program has requests open for several members at once
-//! (docs/reference/scenario-programs.md).
+//! (docs/reference/community-scenarios.md).
 //!
 //! The program hands over its new requests and waits in a single call, so the simulator still knows when it
 //! computes.

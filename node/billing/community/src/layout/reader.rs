@@ -162,7 +162,7 @@ impl Reader {
         }
 
         // A member's meters are netted within each quarter-hour. See "What is billed" in
-        // docs/reference/community-invoices.md.
+        // docs/reference/community-billing.md.
         for member in &mut quantities.members {
             let own_use = member.drawn.min(member.produced);
             member.drawn -= own_use;

@@ -1,6 +1,6 @@
 //! Stops at the end of a file if reading it took an assumption that the user must accept first.
 //!
-//! See "What a file states wins" in `docs/reference/meter-tables.md`, and "Saved layouts and strict reading"
+//! See "What a file states wins" in `docs/reference/meter-files.md`, and "Saved layouts and strict reading"
 //! in `docs/reference/layouts.md`.
 
 use causes::printed;

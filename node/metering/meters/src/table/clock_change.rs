@@ -1,7 +1,7 @@
 //! Finds the values in the hours that a clock change skips or repeats.
 //!
 //! They show whether a file has summer time ("Years without summer time" in
-//! `docs/reference/meter-questions.md`).
+//! `docs/reference/layouts.md`).
 
 use std::collections::BTreeSet;
 

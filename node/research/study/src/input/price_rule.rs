@@ -1,4 +1,4 @@
-//! Rules from the literature that price shared energy (docs/reference/sharing.md, "Price rules").
+//! Rules from the literature that price shared energy (docs/reference/community-file.md, "Price rules").
 //!
 //! A rule takes `buy` and `sell` from the buyer's tariff.
 

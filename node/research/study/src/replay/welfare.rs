@@ -1,5 +1,5 @@
 //! What a market is worth to a community, compared with the same period without one
-//! (docs/reference/agent-results.md).
+//! (docs/reference/agents.md).
 
 use serde::{Deserialize, Serialize};
 

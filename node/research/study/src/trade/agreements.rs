@@ -203,7 +203,7 @@ impl Agreements {
             agreement.deliver(delivered.energy, quarter, totals);
         }
 
-        // These deliver nothing, and pay on the seller's production (docs/reference/community-ppas.md,
+        // These deliver nothing, and pay on the seller's production (docs/reference/community-file.md,
         // "Contracts for difference").
         for (agreement, index) in &self.financial {
             let energy = agreement.cap(quarter).min(quarter.members[agreement.seller].made);

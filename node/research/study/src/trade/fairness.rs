@@ -1,5 +1,5 @@
 //! Compares a variant's bills with the Shapley values, and with what coalitions would pay alone
-//! (docs/reference/fairness.md).
+//! (docs/guides/markets.md).
 
 use market::fairness::{Analysis, Assessment, Error, Game, Prices};
 

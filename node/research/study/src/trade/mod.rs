@@ -95,7 +95,7 @@ impl<'a> Inputs<'a> {
         };
 
         // A joint plan that isn't proved optimal can be worse than simple schedules, so all are traded and
-        // compared (docs/reference/battery-planning.md).
+        // compared (docs/reference/batteries.md).
         let idle = batteries::idle(&fallback, community, self.values, market.prices())?;
         let idle_wh = self.metered_wh + idle.throughput();
         magnitude::check(community, self.values, market.prices(), idle_wh)?;

@@ -1,7 +1,7 @@
 //! The stage that shares the surplus that agreements left. Sellers contribute and are paid in proportion to
 //! their surplus.
 //!
-//! The rules are in docs/reference/sharing.md.
+//! The rules are in docs/reference/community-file.md.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! Of the columns, registers and tables that measure the same energy, books one per quarter-hour.
 //!
 //! A possible duplicate is buffered, and booked only where the preferred source has no value. See "Energy
-//! counts once" in `docs/reference/meter-tables.md`.
+//! counts once" in `docs/reference/meter-files.md`.
 
 mod comparison;
 mod houses;

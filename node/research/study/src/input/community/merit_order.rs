@@ -1,4 +1,4 @@
-//! The order in which agreements are served (docs/guides/merit-order.md).
+//! The order in which agreements are served (docs/reference/community-file.md).
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
 //! Operates all batteries within the limits of any lines, one step after another
-//! (docs/reference/line-limits.md).
+//! (docs/guides/lines.md).
 //!
 //! Studies, backtests, environments and scenarios all take their steps through [`Plan::dispatch`].
 

@@ -1,5 +1,5 @@
 //! What a battery requests in a step, before the lines act
-//! (docs/reference/line-limits.md, "Other features").
+//! (docs/guides/lines.md, "Other features").
 
 use market::battery::Battery;
 
@@ -84,7 +84,7 @@ impl Kind {
     }
 
     /// Like [`Self::follow`], but a battery that is behind its `target` aims at that. The target takes the
-    /// step too (docs/reference/line-limits.md, "Planned batteries").
+    /// step too (docs/guides/lines.md, "Planned batteries").
     pub(super) fn make_up(&self, step: usize, state: i64, planned: i64, target: &mut i64) -> Step {
         let scheduled = self.follow(step, state, planned);
         *target = if *target == state {

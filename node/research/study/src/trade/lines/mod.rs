@@ -1,4 +1,4 @@
-//! Keeps one step within the limits of a tree of lines (docs/reference/line-limits.md).
+//! Keeps one step within the limits of a tree of lines (docs/guides/lines.md).
 //! [`Solver::step`] is a pure function.
 //!
 //! The six stages in which members give way lie on one axis, from curtailing everything to serving nothing,
@@ -188,7 +188,7 @@ impl Solver {
     }
 
     /// Finds what each member can give in each stage. It gives way only until its meter shows zero, so the
-    /// rooms of its batteries shrink to that, unless they are shared (docs/reference/line-limits.md,
+    /// rooms of its batteries shrink to that, unless they are shared (docs/guides/lines.md,
     /// "The order of cuts").
     fn find_member_rooms(&mut self, batteries: &[Battery]) {
         self.members.clear();

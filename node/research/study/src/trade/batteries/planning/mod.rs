@@ -1,7 +1,7 @@
 //! Plans the schedules of a variant: each member's batteries in turn, and then those that the community
 //! controls.
 //!
-//! The rules are in docs/reference/battery-planning.md.
+//! The rules are in docs/reference/batteries.md.
 
 mod joint;
 
