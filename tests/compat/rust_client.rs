@@ -103,3 +103,6 @@ async fn a_program_learns_of_an_unknown_outcome() {
 fn a_missing_file_of_issuers_is_an_error() {
     assert!(gridseal::client::trust_ca_file(Path::new("no-such-issuer.pem")).is_err());
 }
+
+/// It isn't called, because it would apply to all tests of this process.
+const _: fn() = gridseal::client::accept_plain_text;

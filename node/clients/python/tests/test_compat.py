@@ -403,8 +403,63 @@ def swept_scenarios(folder):
     }
 
 
+DOUBTFUL_METER = """\
+start,Delivered (Wh)
+2024-06-01T10:00Z,400
+2024-06-01T10:15Z,300
+2024-06-01T10:45Z,350
+2024-06-01T11:00Z,200
+"""
+TRADE = {
+    "nodes": 1,
+    "meter": [{"name": "roof", "node": 1, "wh": [-500, -200]}, {"name": "shop", "node": 1, "wh": [300, 300]}],
+    "ppa": [{"id": "sun", "seller": "roof", "buyer": "shop", "energy": "1kWh", "price": "10ct"}],
+}
+
+
+def causes_and_deliveries(folder):
+    (folder / "shop.csv").write_text(DOUBTFUL_METER)
+    with pytest.warns(gridseal.StudyWarning):
+        guessed = gridseal.read_meters(folder / "shop.csv", layout={"counter": False}, guess=True)
+    files = [{"path": "shop.csv", "layout": {"counter": False}}]
+    config = PAIR | {"files": files, "member": [{"name": "shop"}], "guess": True, "accept": ["missing-values"]}
+    with pytest.warns(gridseal.StudyWarning):
+        gaps = gridseal.study(config, folder=folder)
+
+    with socket.create_server(("127.0.0.1", 0)) as first, socket.create_server(("127.0.0.1", 0)) as second:
+        api, peer = (f"127.0.0.1:{each.getsockname()[1]}" for each in (first, second))
+    (folder / "cluster.toml").write_text(f'development = false\n[[node]]\nid = 1\napi = "{api}"\npeer = "{peer}"\n')
+    subprocess.check_output(["gridseal", "keys", "init"], cwd=folder)
+    with subprocess.Popen(["gridseal", "node", "--id", "1"], cwd=folder) as node:
+        try:
+            admin = gridseal.Client(api, key=folder / "data/admin.key", patience=60, accept=["plain-text"])
+            terms = {"direction": "to", "delivery": "matched", "energy": 9, "price": 200_000, "valid_from": 7}
+            admin.call("contract.add", assetId="roof", partnerId="flat", **terms)
+            period = {"assetId": "flat", "from": 7, "to": 7}
+            with pytest.raises(gridseal.Refused) as refused:
+                admin.call("balancing.bill", **period)
+            draft = admin.call("balancing.bill", draft=True, **period)["bill"]
+            accepted = admin.call("balancing.bill", accept=["missing-values"], **period)["bill"]
+        finally:
+            node.kill()
+
+    trade = gridseal.simulate(TRADE, out=folder / "out")
+    missed = gridseal.sweep(TRADE | {"expect": ["bill of shop is 9.99"]})
+    return names(trade, ("deliveries",)) | {
+        "guessed": int(guessed["used_wh"].sum()),
+        "gaps": gaps.members["bill"].tolist(),
+        "refused": [refused.value.status, refused.value.code],
+        "causes": sorted([each["name"], each["meter"], bool(each["remedies"])] for each in refused.value.causes),
+        "billed": [draft["draft"], accepted["accepted"]],
+        "bills": columns(trade.bills),
+        "delivered": columns(trade.deliveries[["epoch", "ppa", "seller", "buyer", "final_wh", "final_amount"]]),
+        "kept": (folder / "out/scenario.toml").exists(),
+        "missed": [missed.ok, missed.failures["checker"].tolist(), missed.summary["passed"].tolist()],
+    }
+
+
 PROGRAMS = [interface, studies, agents, client, frames, mechanisms, sweeps, episodes]
-PROGRAMS += [trading, backtests, policies, contracts, islands, simulations, swept_scenarios]
+PROGRAMS += [trading, backtests, policies, contracts, islands, simulations, swept_scenarios, causes_and_deliveries]
 
 
 def assert_unchanged(recorded, current, path):
