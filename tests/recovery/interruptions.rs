@@ -124,6 +124,10 @@ fn external_a_signed_request_counts_until_its_recovery_is_finished() {
     let coop = &parties.all[0];
     for nth in 1.. {
         fs::remove_dir_all(coop.dir.join("data/node-1/disk")).expect("a disk");
+        // Without its disk, the generation of the last round would stop the recovery.
+        if nth > 1 {
+            fs::remove_file(coop.dir.join("data/generation.json")).expect("a generation");
+        }
         sign_new_request(&parties);
         if !is_killed_at(RENAMES, nth, &coop.dir, &RESTORE_SIGNED) {
             assert!(nth > 3, "only {nth} renames");

@@ -161,3 +161,68 @@ fn revocations_are_a_cause_of_their_own_whose_commands_repeat_them() {
     }
     assert_eq!(holders(), [false, false]);
 }
+
+/// A stopped node without its disk. The backup `monday` is of generation 0, and `tuesday` of generation 1.
+fn lost_after_a_recovery() -> Cluster {
+    let mut cluster = Plan::nodes(1).start();
+    assert_says(run_here(&cluster, "backup monday"), 0, &[]);
+    cluster.kill9(1);
+    assert_says(run_here(&cluster, "recover --yes"), 0, &[]);
+
+    cluster.restart(1);
+    seal(&cluster, &[1], 1, 7);
+    assert_says(run_here(&cluster, "backup tuesday"), 0, &[]);
+    cluster.kill9(1);
+    remove(&cluster, "data/node-1/disk");
+    cluster
+}
+
+#[test]
+fn a_backup_from_before_the_last_recovery_stops_even_if_no_disk_is_left() {
+    let cluster = lost_after_a_recovery();
+    let words = ["lost-actions: ", phrase!("would give up all of generation 1")];
+    assert_stderr_says(run_here(&cluster, RESTORE), 1, &words);
+    assert!(!cluster.path("data/node-1/disk").exists());
+
+    let on_purpose = format!("{RESTORE} --accept lost-actions");
+    assert_says(run_here(&cluster, &on_purpose), 0, &[phrase!("Generation 1")]);
+}
+
+#[test]
+fn a_backup_of_the_current_generation_replaces_a_lost_disk() {
+    let cluster = lost_after_a_recovery();
+    let output = run_here(&cluster, "recover --from tuesday --yes");
+    assert_says(output, 0, &[phrase!("Generation 2")]);
+}
+
+/// Three stopped nodes, each of which has recorded a loss of data.
+fn with_incomplete_disks() -> Cluster {
+    let mut cluster = Plan::nodes(3).start();
+    seal(&cluster, &[1, 2, 3], 1, 7);
+    kill_all(&mut cluster);
+    for node in cluster.ids() {
+        let mark = cluster.path(&format!("data/node-{node}/disk/manifest/incomplete"));
+        std::fs::write(mark, "the end of the log").expect("written");
+    }
+    cluster
+}
+
+#[test]
+fn a_source_that_has_lost_data_stops_while_another_voter_may_have_it() {
+    let cluster = with_incomplete_disks();
+    remove(&cluster, "data/node-2/disk");
+    remove(&cluster, "data/node-3/disk");
+    let words = ["lost-actions: ", phrase!("that another voter still has")];
+    assert_stderr_says(run_here(&cluster, "recover --yes"), 1, &words);
+    assert!(!cluster.path("data/generation.json").exists());
+
+    let output = run_here(&cluster, "recover --yes --accept lost-actions");
+    assert_says(output, 0, &[phrase!("Generation 1")]);
+}
+
+#[test]
+fn a_source_that_has_lost_data_passes_if_no_voter_has_more() {
+    let cluster = with_incomplete_disks();
+    let words = [phrase!("has lost data"), phrase!("Generation 1")];
+    assert_says(run_here(&cluster, "recover --yes"), 0, &words);
+}

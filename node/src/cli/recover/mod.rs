@@ -177,14 +177,21 @@ impl Recover {
         }
 
         let old_voters = source.ledger().members().voters.iter().copied();
-        let mut warnings = Vec::from_iter(plan::unasked_warning(old_voters, &findings.asked));
+        let unasked = plan::unasked_warning(old_voters, &findings.asked);
+        let loss = disk_source::loss_warning(&path).await?;
+        // If all voters were compared, whatever is left of the lost data is a cause already.
+        if loss.is_some() && unasked.is_some() {
+            findings.causes.push(wording::incomplete_source(&path));
+        }
+
+        let mut warnings = Vec::from_iter(unasked);
         warnings.extend(
             survey
                 .running
                 .keys()
                 .map(|node| format!("Node {node} is still running; stop it.")),
         );
-        warnings.extend(disk_source::loss_warning(&path).await?);
+        warnings.extend(loss);
         warnings.extend(
             source
                 .warning()

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use admin::recovery::kept::Kept;
@@ -12,12 +13,16 @@ use config::{Cluster, identity};
 use gridseal_client::Client;
 use history::lines;
 use jiff::tz::TimeZone;
+use ledger::log::generation::Lineage;
 use ledger::{Envelope, Genesis, Ledger, NodeId, PublicKey};
 use protocol::response::node::status::Status;
+use raft::FileDisk;
+use raft::offline::Image;
 use serde::Deserialize as _;
+use server::cluster::recovery::group_id;
 
 use super::Recover;
-use super::wording::Wording;
+use super::wording::{self, Wording};
 
 /// How long a call is retried.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -97,7 +102,8 @@ impl<'a> Survey<'a> {
                 .collect(),
             describe: &describe,
         };
-        let losses = comparison.with(&self.other_disks(source), &self.running).await;
+        let disks = self.other_disks(source);
+        let losses = comparison.with(&disks, &self.running).await;
 
         let wording = Wording {
             command: self.command,
@@ -105,10 +111,33 @@ impl<'a> Survey<'a> {
             voters: &Vec::from_iter(voters.keys().copied()),
             keeps_log: self.genesis.keeps_log(),
         };
+        let mut causes = wording.reports(&losses);
+
+        let current = identity::load_lineage(&self.command.place.data, self.genesis).unwrap_or_default();
+        if !kept.continues(&current) && !self.sees_log_of(&current, &disks).await {
+            causes.push(wording::unseen_generation(current.number()));
+        }
         Ok(Findings {
-            causes: wording.reports(&losses),
+            causes,
             asked: losses.asked,
         })
+    }
+
+    /// Whether a running node or one of these disks has a log of this generation.
+    async fn sees_log_of(&self, lineage: &Lineage, disks: &[PathBuf]) -> bool {
+        let has_log = |status: &Status| status.generation.id.0 == lineage.id() && status.last_entry.index > 0;
+        if self.running.values().any(has_log) {
+            return true;
+        }
+
+        let group = group_id(self.genesis, lineage);
+        for disk in disks {
+            let image = Image::open(Arc::new(FileDisk::read_only(disk))).await;
+            if image.is_ok_and(|image| image.owner().group == group && image.last().is_some()) {
+                return true;
+            }
+        }
+        false
     }
 
     /// The disks of the data directory and those under --from, each once.

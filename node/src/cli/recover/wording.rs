@@ -152,6 +152,27 @@ impl Wording<'_> {
     }
 }
 
+/// The cause if the source is from before this host's generation, of which no log could be compared.
+pub(super) fn unseen_generation(number: u32) -> Report {
+    let message = format!(
+        "the recovery would give up all of generation {number}, which this data directory is in, and of which no log is here. \
+         New certificates would contradict those of that generation"
+    );
+    let advice = format!("Recover from a backup or a node of generation {number} instead");
+    Report::of(&LostActions::unlisted(), message).remedy(Remedy::new(advice))
+}
+
+/// The cause if the source has lost data, which a voter that wasn't compared may still have.
+pub(super) fn incomplete_source(disk: &Path) -> Report {
+    let message = format!(
+        "{} has lost data, so the recovery may give up acknowledged writes that another voter still has",
+        disk.display()
+    );
+    let advice = "Recover from the data of a voter that wasn't compared: on its host, or here with --from and a backup that was taken \
+                  there with --allow-stale";
+    Report::of(&LostActions::unlisted(), message).remedy(Remedy::new(advice))
+}
+
 fn lost_message(lost: &LostActions) -> String {
     let name = |holder: &Holder| match &holder.disk {
         Some(disk) => disk.display().to_string(),

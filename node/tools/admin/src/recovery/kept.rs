@@ -99,6 +99,11 @@ impl Kept {
         self
     }
 
+    /// Whether the source is in this generation, or in one that descends from it.
+    pub fn continues(&self, lineage: &Lineage) -> bool {
+        self.lineage.0.starts_with(&lineage.0)
+    }
+
     /// Whether it agrees with the signed fields.
     pub(super) fn describes(&self, recovery: &Recovery) -> bool {
         let head = self.blocks.last_key_value();

@@ -182,7 +182,8 @@ fn is_announcement(ledger: &Ledger, envelope: &Envelope) -> bool {
 }
 
 impl LostActions {
-    fn unlisted() -> LostActions {
+    /// Actions of which nothing is known but that the source may lack them.
+    pub fn unlisted() -> LostActions {
         LostActions {
             has_unlisted: true,
             ..LostActions::default()
