@@ -555,7 +555,7 @@ fn an_installed_program_writes_examples_and_knows_its_name() {
 }
 
 #[test]
-fn the_studys_warnings_are_shown_for_the_simulated_variant() {
+fn a_studys_cause_stops_a_scenario_and_is_shown_once_accepted() {
     let stale = phrase!("saved: the saved trades were made for other inputs");
     let scenario = SCENARIO
         .replace("nodes = 3", "nodes = 1")
@@ -566,8 +566,11 @@ fn the_studys_warnings_are_shown_for_the_simulated_variant() {
     folder.write("community.toml", &format!("{COMMUNITY}{variant}"));
     let trades = format!("epoch,seller,buyer,energy_wh,price,made_for\n{NOON},House_02,House_08,1,0.1,x0\n");
     folder.write("trades.csv", &trades);
-    assert!(folder.sim("scenario noon.toml", 0).omits(stale));
     folder.write("noon.toml", &scenario.replace("as agreed", "saved"));
+    assert!(folder.sim("scenario noon.toml", 2).says(stale));
+
+    let accepting = format!("accept = ['stale-trades']\n{COMMUNITY}{variant}");
+    folder.write("community.toml", &accepting);
     for command in [
         "scenario noon.toml",
         "scenario noon.toml --json",

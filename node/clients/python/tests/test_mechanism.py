@@ -153,8 +153,10 @@ def test_saved_trades_know_their_inputs(tmp_path):
         ({"ppa": [{"seller": "A", "buyer": "B", "price": "9 ct", "at_most": "1 Wh"}]}, None),
         ({"trades": trades}, {"net": gridseal.Frame(METERS["net"].data[1:], unit="Wh")}),
     ]:
-        with pytest.warns(gridseal.StudyWarning, match="made for other inputs"):
+        with pytest.raises(gridseal.StudyError, match="stale-trades"):
             gridseal.study(config | change, meters, folder=tmp_path)
+        with pytest.warns(gridseal.StudyWarning, match="made for other inputs"):
+            gridseal.study(config | change | {"accept": ["stale-trades"]}, meters, folder=tmp_path)
     trades.drop(columns=["made_for", "time"]).to_parquet(tmp_path / "used_trades.parquet")
     assert "don't record their inputs" in " ".join(gridseal.study(config, folder=tmp_path).notes)
 

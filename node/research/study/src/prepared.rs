@@ -7,6 +7,7 @@ use std::sync::Arc;
 use meters::Clock;
 
 use crate::assessment::untraded_bills;
+use crate::findings::Finding;
 use crate::input::community::Community;
 use crate::input::community::market::Bids;
 use crate::input::community::trades::Trade;
@@ -174,7 +175,7 @@ impl PreparedStudy {
         let count = trade_files::read_all(&mut variants, &values.market_files.folder, &timeline)?;
 
         let communities = Vec::from_iter(variants.iter().map(|variant| &variant.community));
-        values.accepted = values.gaps.check(&communities)?;
+        values.check_input(text, &communities)?;
 
         values.sources.add_terms(text, &values.market_files.folder, files);
         values.sources.attached.clone_from(&supplied.files);
@@ -253,7 +254,7 @@ impl PreparedStudy {
     }
 
     fn simulate(self, mut progress: impl FnMut(usize, usize) -> Result<(), Error>) -> Result<Study, Error> {
-        let values = self.values;
+        let mut values = self.values;
         let count = self.variants.len();
         let inputs = Inputs::new(&self.variants[0].community, &values)?;
         // Runs without shifting have their own cache of plans, so that they don't evict the one that the next
@@ -262,6 +263,7 @@ impl PreparedStudy {
         let mut fairness = trade::fairness::Fairness::default();
         let mut variants = Vec::<(Variant, Outcome)>::new();
         let mut headline = 1;
+        let mut stale = Vec::new();
         for (index, mut variant) in self.variants.into_iter().enumerate() {
             let within = |error: CommunityError| error.within(&variant.name);
             let mut outcome = trade::run(&variant.community, &inputs).map_err(within)?;
@@ -287,7 +289,10 @@ impl PreparedStudy {
                 }
             }
 
-            trade::saved_trades::record_or_check(&mut variant.community, &mut outcome);
+            let is_stale = trade::saved_trades::record_or_check(&mut variant.community, &mut outcome);
+            if is_stale {
+                stale.push(variant.name.clone());
+            }
             let block = variant.community.trades.as_ref();
             if block.is_some_and(|block| block.mechanism.is_some())
                 && variants.iter().any(|(other, _)| other.name == variant.name)
@@ -314,6 +319,16 @@ impl PreparedStudy {
             }
             progress(index + 1, count)?;
         }
+
+        let mut findings = trade::price_units::judge(&mut variants);
+        if !stale.is_empty() {
+            findings.push(Finding::StaleTrades { variants: stale });
+        }
+        let (baseline, _) = &variants[0];
+        values.accept(
+            &baseline.community,
+            findings.iter().map(Finding::report).collect(),
+        )?;
 
         // From here on, the caller may change the files.
         values.sources.files()?;

@@ -79,8 +79,8 @@ impl Source {
             values.market_files.read(&community, &timeline)?;
             values.schedules.read(&community, &timeline.epochs)?;
             community.add_random_agreements(&values.sellers())?;
-            values.gaps.check(&[&community])?;
-            Ok(SteppedMarket::new(community, values, agents)?)
+            values.check_input(&self.text, &[&community])?;
+            SteppedMarket::new(community, values, agents)
         };
         open().map_err(|error: Error| error.in_file(&self.file, &self.text))
     }

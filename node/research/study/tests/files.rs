@@ -250,24 +250,6 @@ fn a_study_that_allows_guesses_records_each_in_its_report_and_manifest() {
 }
 
 #[test]
-fn values_that_were_spread_over_days_are_warned_of_by_member() {
-    let terms = "name = 't'\ntime_zone = 'UTC'\ntariff = [{ name = 't', buy = '30 ct' }]\n\
-                 files = [{ path = 'home.csv' }, { path = 'roof.csv', layout = { time_format = '%F', stamp = 'start', counter = false } }]\n\
-                 member = [{ name = 'Anna', meters = ['home'] }, { name = 'Ben', meters = ['roof'] }]";
-    let hours = String::from_iter((0..72).map(|hour| format!("{},300\n", 1_748_736_000 + hour * 3_600)));
-    let home = format!("start,consumption (Wh)\n{hours}");
-    let roof = "Date,Yield (kWh)\n2025-06-01,21.6\n2025-06-02,0\n2025-06-03,9.5\n";
-    let (study, folder) = study(terms, &[("home.csv", &home), ("roof.csv", roof)]).expect("it runs");
-
-    let words = phrase!("values of Ben (2 days) were spread evenly");
-    assert!(study.values.warnings().concat().says(words));
-    assert!(study.values.notes.concat().contains(&format!("warning: {words}")));
-    study.write(&folder.path().join("out")).expect("written");
-    let report = std::fs::read_to_string(folder.path().join("out/report.html")).expect("the report");
-    assert!(report.contains(&format!("\"warnings\":[\"{words}")));
-}
-
-#[test]
 fn two_entries_for_one_path_keep_their_own_layout_files() {
     let entries = "{ path = 'm.csv', layout = 'A.toml' }, { path = 'm.csv', layout = 'B.toml' }";
     let text = community(&["A", "B"], "buy = '30 ct'").replace("{ path = 'm.csv' }", entries);

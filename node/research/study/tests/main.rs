@@ -5,6 +5,7 @@
 mod as_metered;
 mod auction;
 mod batteries;
+mod causes;
 mod certified;
 mod cluster_market;
 mod combinations;

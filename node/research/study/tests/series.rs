@@ -553,11 +553,3 @@ fn a_mark_that_may_separate_thousands_is_refused_in_terms() {
         assert_eq!(study.variants[0].1.accounts[0].bill, 8 * 241_250);
     }
 }
-
-#[test]
-fn a_point_before_three_decimals_is_a_fraction_with_a_warning() {
-    let study = run("buy = '241.250 EUR/MWh'", "ct/kWh", "", HOURLY).expect("it runs");
-    assert_eq!(study.variants[0].1.accounts[0].bill, 8 * 241_250);
-    let warnings = study.assess().expect("assessed").warnings().concat();
-    assert!(warnings.says(phrase!("write \"241250 EUR/MWh\"")), "{warnings}");
-}

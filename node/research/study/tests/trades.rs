@@ -13,7 +13,12 @@ const HEAD: &str = "time,seller,buyer,energy_wh,price";
 
 /// The roof has 1 kWh, and a and b need 600 Wh each. `rest` follows the keys of b, and `@` is the time.
 fn run(rest: &str, table: &str) -> Result<Study, String> {
-    let text = community(&["roof", "a", "b"], TARIFF) + rest + "\n[trades]\nfile = 't.csv'";
+    run_with_top("", rest, table)
+}
+
+/// Like [`run`], with `top` at the start of the community file.
+fn run_with_top(top: &str, rest: &str, table: &str) -> Result<Study, String> {
+    let text = top.to_owned() + &community(&["roof", "a", "b"], TARIFF) + rest + "\n[trades]\nfile = 't.csv'";
     let values = meters(&[("roof", &[(0, 1_000)]), ("a", &[(600, 0)]), ("b", &[(600, 0)])]);
     let table = table.replace('@', "2026-06-01T10:00Z");
     folder::study(&text, &[("m.csv", &values), ("t.csv", &table)]).map(|(study, _)| study)
@@ -110,7 +115,7 @@ fn a_damaged_table_is_refused_or_conserves_energy_and_money() {
             at..=at,
             ["", ",", "-", "e9", "99999", "\"", "\n"][rng.below(7) as usize],
         );
-        if let Ok(study) = run("", &table) {
+        if let Ok(study) = run_with_top("accept = ['suspect-price']\n", "", &table) {
             let all = study::indicators::sum(&study.variants[1].1.accounts);
             assert_eq!(
                 (all.paid, all.from_grid - all.to_grid),
@@ -143,33 +148,5 @@ fn hourly_rows_get_a_warning() {
         let (study, _) = folder::study(&text, &[("m.csv", &values), ("t.csv", &table)]).expect("it runs");
         let warnings = study.assess().expect("assessed").warnings().concat();
         assert_eq!(warnings.says(phrase!("whole hours")), warns, "{warnings}");
-    }
-}
-
-#[test]
-fn cents_written_as_the_currency_get_a_warning() {
-    let values = meters(&[("a", &[(0, 100)]), ("b", &[(100, 0)])]);
-    let trades = "[trades]\nfile = 't.csv'";
-    for (terms, table) in [
-        (trades, "time,seller,buyer,energy_wh,price\n@,a,b,100,#"),
-        (trades, "time,seller,buyer,energy_wh,price,fee\n@,a,b,100,0.1,#"),
-        (
-            "[market]\nkind = 'uniform'\nbids = { file = 't.csv' }",
-            "time,member,side,energy_wh,price\n@,b,bid,100,#",
-        ),
-        ("[[ppa]]\nseller = 'a'\nbuyer = 'b'\nprice = '# EUR'", ""),
-        ("[sharing]\nkey = 'dynamic'\nprice = '# EUR'", ""),
-    ] {
-        for (price, warns) in [("0.15", false), ("1.5", false), ("15", true)] {
-            let text = community(&["a", "b"], TARIFF) + &terms.replace('#', price);
-            let table = table.replace('@', "2026-06-01T10:00Z").replace('#', price);
-            let (study, _) = folder::study(&text, &[("m.csv", &values), ("t.csv", &table)]).expect("it runs");
-            let warnings = study.assess().expect("assessed").warnings().concat();
-            assert_eq!(
-                warnings.says(phrase!("reaches {price} ", price)),
-                warns,
-                "{terms}: {warnings}"
-            );
-        }
     }
 }

@@ -10,15 +10,11 @@ use serde::Serialize;
 use crate::input::community::Community;
 use crate::input::community::assignment::meters_of;
 use crate::input::community::period::{epochs_of, overlap};
-use crate::{CommunityError, Error};
 
 const EPOCH_MS: u64 = EPOCH_SECONDS.unsigned_abs() * 1_000;
-const MISSING_VALUES: &str = "missing-values";
+pub(crate) const MISSING_VALUES: &str = "missing-values";
 /// The most gaps that a message lists.
 const MAX_NAMED: usize = 20;
-
-/// The names of the causes that can stop a study.
-pub const CAUSES: &[&str] = &[MISSING_VALUES];
 
 /// The quarter-hours in which a member's meter has no values.
 #[derive(Clone, Debug, Serialize)]
@@ -43,7 +39,7 @@ pub(crate) struct MissingValues {
 }
 
 impl Cause for MissingValues {
-    const NAMES: &'static [&'static str] = CAUSES;
+    const NAMES: &'static [&'static str] = &[MISSING_VALUES];
 
     fn name(&self) -> &'static str {
         MISSING_VALUES
@@ -103,25 +99,14 @@ impl MissingValues {
         lines
     }
 
-    /// Refuses the gaps that a study with these variants hasn't accepted, and returns those that it has.
-    pub(crate) fn check(&self, variants: &[&Community]) -> Result<Vec<Report>, Error> {
-        let described = variants[0];
-        let accepted = &described.accepted;
-        accepted
-            .check(&[CAUSES])
-            .map_err(|unknown| CommunityError::about(&unknown.name, unknown.to_string()))?;
-
-        let clock = Clock::of(described.time_zone.as_deref());
+    /// Returns the cause, if a study with these variants has gaps that matter.
+    pub(crate) fn find(&self, variants: &[&Community]) -> Option<Report> {
+        let clock = Clock::of(variants[0].time_zone.as_deref());
         let missing = self.during_membership(variants, &clock);
         if missing.gaps.is_empty() && missing.partial.is_empty() {
-            return Ok(Vec::new());
+            return None;
         }
-
-        let reports = vec![missing.report(&clock)];
-        if !accepted.contains(MISSING_VALUES) {
-            return Err(Error::Causes(reports));
-        }
-        Ok(reports)
+        Some(missing.report(&clock))
     }
 
     /// Outside its dates a member trades with nobody, so a gap there changes no saving.
@@ -149,23 +134,4 @@ impl MissingValues {
                  those dates, as in meters = [{ id = \"M-1\", until = \"2026-06-10\" }]",
             ))
     }
-}
-
-/// Words causes for callers that have no `--accept`, such as Python and scenarios.
-pub(crate) fn in_one_message(reports: &[Report]) -> String {
-    let mut sentences = Vec::new();
-    for Report {
-        name,
-        message,
-        remedies,
-        ..
-    } in reports
-    {
-        sentences.push(format!("{name}: {message}"));
-        sentences.extend(remedies.iter().map(|remedy| remedy.advice.clone()));
-        sentences.push(format!(
-            "If it is intended, add accept = [{name:?}] after the community's name"
-        ));
-    }
-    sentences.join(". ")
 }

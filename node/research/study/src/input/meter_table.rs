@@ -10,6 +10,7 @@ use formatting::name::Spellings;
 use meters::{Clock, Coverage, Gaps};
 use nights::FeedIns;
 
+use crate::findings::Finding;
 use crate::input::community::Community;
 use crate::input::community::assignment::meters_of;
 use crate::input::community::terms::Member;
@@ -119,10 +120,17 @@ impl MeterTable {
         }
         files.missing = abbreviated(missing);
         files.add_warnings(&readings.overruled.lines(&names));
-        files.warn_of_spreading(covered.meters().map(|id| (&**id, covered.spread(id, &period))));
+
+        let mut warnings = files.warnings();
+        let quarters = covered.meters().map(|id| (&**id, covered.spread(id, &period)));
+        if let Some(spread) = Finding::of_spreading(quarters) {
+            let warning = spread.report().in_one_line().text;
+            files.notes.push(format!("warning: {warning}"));
+            warnings.push(warning);
+        }
         Ok(MeterReading {
             table,
-            warnings: files.warnings(),
+            warnings,
             notes: files.notes,
             missing: files.missing,
         })

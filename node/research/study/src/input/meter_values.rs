@@ -9,6 +9,7 @@ use formatting::abridged_list;
 use formatting::name::Spellings;
 use meters::{Clock, CounterEnds, Coverage, Seams};
 
+use crate::findings::{self, Finding};
 use crate::input::community::Community;
 use crate::input::community::assignment::{Assignment, meters_of};
 use crate::input::community::terms::Member;
@@ -40,8 +41,8 @@ struct Column {
 pub struct MeterValues {
     columns: Vec<Column>,
     pub(crate) served: ServedMeters,
-    /// The warning about values that were spread over days, which is also among the notes.
-    pub(crate) spread_warning: Option<String>,
+    /// The members whose values were spread over days.
+    pub(crate) spread: Option<Finding>,
     /// The price and CO2 series, by name.
     pub(crate) series: BTreeMap<String, Series>,
     /// The batteries' schedule files.
@@ -198,38 +199,9 @@ impl MeterValues {
         for (meter, member) in &served {
             spread[*member] = spread[*member].max(covered.spread(meter, &values.epochs()));
         }
-        values.warn_of_spreading(
-            community
-                .member
-                .iter()
-                .map(|member| member.name.as_str())
-                .zip(spread),
-        );
+        let names = community.member.iter().map(|member| member.name.as_str());
+        values.spread = Finding::of_spreading(names.zip(spread));
         Ok(values)
-    }
-
-    /// Warns of the members or meters that have quarter-hours whose values were spread over a day or more.
-    pub(super) fn warn_of_spreading<'a>(&mut self, quarters: impl Iterator<Item = (&'a str, u64)>) {
-        let mut affected = Vec::new();
-        for (name, count) in quarters.filter(|(_, count)| *count > 0) {
-            // Rounding evens out the days on which clocks change.
-            let days = ((count + 48) / 96).max(1);
-            affected.push(format!(
-                "{name} ({days} {})",
-                if days == 1 { "day" } else { "days" }
-            ));
-        }
-        if affected.is_empty() {
-            return;
-        }
-
-        let warning = format!(
-            "values of {} were spread evenly over a day or more, so trades and savings may be far off: a solar roof then feeds in all \
-             night. Use files with hours or quarter-hours",
-            abridged_list(&Vec::from_iter(affected.iter().map(String::as_str)), NAMED)
-        );
-        self.notes.push(format!("warning: {warning}"));
-        self.spread_warning = Some(warning);
     }
 
     /// Reads the community's price and CO2 series for the epochs of these values. [`Self::load`] includes
@@ -247,10 +219,10 @@ impl MeterValues {
         Ok(())
     }
 
-    /// Returns the gaps, the values that were spread over days, and what was assumed in reading the files.
+    /// Returns the gaps, the other accepted causes, and what was assumed in reading the files.
     pub fn warnings(&self) -> Vec<String> {
         let mut all = self.missing.clone();
-        all.extend(self.spread_warning.clone());
+        all.extend(findings::warnings(&self.accepted));
         all.extend(self.assumed.iter().take(NAMED).cloned());
         if self.assumed.len() > NAMED {
             all.push(format!(

@@ -53,11 +53,10 @@ const ONLY_REORDERED: &str = "listing named agreements in another order doesn't 
 
 /// Reads a community's file: the baseline, the community as described, and its variants.
 pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
-    let warnings = spelling::check(text)?;
-    let mut variants = expand(text, no_empty_blocks)?;
-    for variant in &mut variants {
+    spelling::check(text)?;
+    let variants = expand(text, no_empty_blocks)?;
+    for variant in &variants {
         variant.community.check_time_zone()?;
-        variant.community.warnings.extend(warnings.clone());
     }
     Ok(variants)
 }

@@ -191,7 +191,12 @@ impl Operation {
             name: community.name.clone(),
             time_zone,
             variant: variant.map(str::to_owned),
-            warnings: [check::warnings(community, &terms), community.warnings.clone()].concat(),
+            warnings: [
+                check::warnings(community, &terms),
+                community.warnings.clone(),
+                Vec::from_iter(spelling::check(&source.text)?),
+            ]
+            .concat(),
             terms,
             members,
             issuer: Party {

@@ -20,7 +20,7 @@ mod metering;
 pub(crate) mod observation;
 pub(crate) mod outcome;
 mod pool;
-mod price_units;
+pub(crate) mod price_units;
 mod quarter;
 pub(crate) mod saved_trades;
 mod sharing;
@@ -163,6 +163,7 @@ pub(crate) fn run(community: &Community, inputs: &Inputs) -> Result<Outcome, Com
     outcome
         .warnings
         .extend(price_units::warnings(community, inputs.values, market.prices())?);
+    outcome.suspect_price = price_units::suspect(community, inputs.values, market.prices());
     outcome.notes.extend(metering::note(community));
     Ok(outcome)
 }

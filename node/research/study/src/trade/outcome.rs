@@ -116,6 +116,8 @@ pub struct Outcome {
     pub(crate) notes: Vec<String>,
     /// Why the variant's figures may not be what they seem.
     pub(crate) warnings: Vec<String>,
+    /// A price between members that seems to have the wrong unit.
+    pub(crate) suspect_price: Option<super::price_units::SuspectPrice>,
     /// The report's script finds this as `details` of the variant.
     pub(crate) report_figures: Map<String, Value>,
 }

@@ -1,51 +1,158 @@
-//! Warns of prices that look like cents written as the currency. They are not refused: a bid may be that high
-//! on purpose.
+//! Finds prices that look like cents written as the currency.
 
-use crate::CommunityError;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use serde::Serialize;
+
+use crate::findings::Finding;
 use crate::input::community::market::Bids;
+use crate::input::community::timed::Pricing;
 use crate::input::community::{Community, SharingPrice};
 use crate::input::meter_values::MeterValues;
 use crate::input::quantity::SUSPECT_PRICE_RATIO;
 use crate::input::tariff::PriceTable;
+use crate::{CommunityError, Outcome, Variant};
 
+/// A price far above the supplier's.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct SuspectPrice {
+    #[serde(skip)]
+    what: &'static str,
+    /// In millionths of the currency per kWh.
+    price: i64,
+    currency: String,
+    /// How 15 cents are written in its place.
+    #[serde(skip)]
+    example: &'static str,
+}
+
+impl fmt::Display for SuspectPrice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} reaches {} {} per kWh, over {SUSPECT_PRICE_RATIO} times the supplier's highest price; 15 cents are written {}",
+            self.what,
+            self.price as f64 / 1e6,
+            self.currency,
+            self.example
+        )
+    }
+}
+
+/// Returns a suspect price that members pay as it is written.
+pub(super) fn suspect(
+    community: &Community,
+    values: &MeterValues,
+    prices: &PriceTable,
+) -> Option<SuspectPrice> {
+    let (_, traded) = community
+        .trades
+        .as_ref()
+        .map_or((0, 0), |table| table.magnitude());
+    let largest = [
+        (
+            "the price of an agreement or of sharing",
+            largest_fixed(community),
+            "\"15 ct\"",
+        ),
+        ("a trade's price or fee", traded, "0.15"),
+    ];
+
+    let (what, price, example) = largest
+        .into_iter()
+        .find(|(_, price, _)| is_suspect(*price, values, prices))?;
+    Some(SuspectPrice {
+        what,
+        price,
+        currency: community.currency.clone(),
+        example,
+    })
+}
+
+/// Warns of suspect prices that may well be meant: a bid is only a limit, and a series has peaks.
 pub(super) fn warnings(
     community: &Community,
     values: &MeterValues,
     prices: &PriceTable,
 ) -> Result<Vec<String>, CommunityError> {
-    let (_, traded) = community
-        .trades
-        .as_ref()
-        .map_or((0, 0), |table| table.magnitude());
     let ordered = match community.market.as_ref().map(|market| &market.bids) {
         Some(Bids::File(name)) => values.market_files.bids(name)?.largest,
         _ => 0,
     };
-    let mut agreed = community
-        .ppa
+    let largest = [
+        ("an order's price", ordered, "0.15"),
+        (
+            "a price between members that varies with time",
+            prices.largest_timed(),
+            "\"15 ct\"",
+        ),
+    ];
+
+    let mut warnings = Vec::new();
+    for (what, price, example) in largest {
+        if is_suspect(price, values, prices) {
+            let currency = community.currency.clone();
+            warnings.push(
+                SuspectPrice {
+                    what,
+                    price,
+                    currency,
+                    example,
+                }
+                .to_string(),
+            );
+        }
+    }
+    Ok(warnings)
+}
+
+/// Returns a cause for each variant with a suspect price. A sweep that has an ordinary price too explores the
+/// others on purpose, so they get a warning.
+pub(crate) fn judge(variants: &mut [(Variant, Outcome)]) -> Vec<Finding> {
+    let ordinary: BTreeSet<String> = variants
         .iter()
-        .map(|ppa| ppa.price.0)
-        .fold(prices.largest_timed(), i64::max);
-    if let Some(SharingPrice::Agreed(price)) = community.sharing.as_ref().map(|sharing| sharing.price) {
-        agreed = agreed.max(price.0);
+        .filter(|(_, outcome)| outcome.suspect_price.is_none())
+        .map(|(variant, _)| variant.sweep_values().0.to_owned())
+        .collect();
+
+    let mut suspects = BTreeMap::new();
+    for (variant, outcome) in variants {
+        let Some(price) = &outcome.suspect_price else {
+            continue;
+        };
+        let (base, _) = variant.sweep_values();
+        if ordinary.contains(base) {
+            outcome.warnings.push(price.to_string());
+        } else {
+            suspects.entry(base.to_owned()).or_insert_with(|| price.clone());
+        }
+    }
+    suspects
+        .into_iter()
+        .map(|(variant, price)| Finding::SuspectPrice { variant, price })
+        .collect()
+}
+
+/// Returns the largest price of an agreement or of sharing, without the part that follows a series.
+fn largest_fixed(community: &Community) -> i64 {
+    let mut prices = Vec::new();
+    for ppa in &community.ppa {
+        prices.push(ppa.price.0);
+        prices.extend(ppa.prices.iter().map(|(_, rate)| rate.plus.0));
     }
 
-    let largest = [
-        ("a trade's price or fee", traded, "0.15"),
-        ("an order's price", ordered, "0.15"),
-        ("the price of an agreement or of sharing", agreed, "\"15 ct\""),
-    ];
-    let suspect = largest
-        .into_iter()
-        .filter(|(_, price, _)| is_suspect(*price, values, prices));
-    let warnings = suspect.map(|(what, price, example)| {
-        format!(
-            "{what} reaches {} {} per kWh, over {SUSPECT_PRICE_RATIO} times the supplier's highest price; check the unit: 15 cents are written {example}",
-            price as f64 / 1e6,
-            community.currency
-        )
-    });
-    Ok(warnings.collect())
+    if let Some(sharing) = &community.sharing {
+        if let SharingPrice::Agreed(price) = sharing.price {
+            prices.push(price.0);
+        }
+        for (_, pricing) in &sharing.prices {
+            if let Pricing::Rate(rate) = pricing {
+                prices.push(rate.plus.0);
+            }
+        }
+    }
+    prices.into_iter().max().unwrap_or(0)
 }
 
 /// Whether a price is far above every positive price of a supplier. Without any, there is nothing to compare.

@@ -25,9 +25,10 @@ pub(super) fn checksum(quarter: &Quarter) -> u64 {
 }
 
 /// Records the inputs of a mechanism that has just run, or compares those of saved trades with the variant's.
-pub(crate) fn record_or_check(community: &mut Community, outcome: &mut Outcome) {
+/// Returns whether the saved trades were made for other inputs.
+pub(crate) fn record_or_check(community: &mut Community, outcome: &mut Outcome) -> bool {
     let Some(block) = &mut community.trades else {
-        return;
+        return false;
     };
 
     let mut hasher = Hasher::default();
@@ -42,19 +43,12 @@ pub(crate) fn record_or_check(community: &mut Community, outcome: &mut Outcome) 
     let inputs = format!("x{:.12}", hasher.finish());
     if block.file.is_none() {
         block.made_for = Some(inputs);
-        return;
+        return false;
     }
 
-    match &block.made_for {
-        Some(saved) if *saved != inputs => {
-            let warning = "the saved trades were made for other inputs: the period, members, needs, surpluses or prices have changed, \
-                           so these are not the mechanism's results. Run it again in Python, and save the study";
-            outcome.warnings.push(warning.to_owned());
-        }
-        None if block.mechanism.is_some() && !block.rows.is_empty() => {
-            let note = "The saved trades don't record their inputs; they are the mechanism's only if the study is unchanged";
-            outcome.notes.push(note.to_owned());
-        }
-        _ => {}
+    if block.made_for.is_none() && block.mechanism.is_some() && !block.rows.is_empty() {
+        let note = "The saved trades don't record their inputs; they are the mechanism's only if the study is unchanged";
+        outcome.notes.push(note.to_owned());
     }
+    block.made_for.as_ref().is_some_and(|saved| *saved != inputs)
 }

@@ -1,5 +1,5 @@
 //! Refuses quantities that may mean something else, such as `"1,500 Wh"` and `"2 mWh"`. `"1.500 kWh"` is a
-//! common way to write a fraction, so it is read as one, with a warning.
+//! common way to write a fraction, so it is read as one, and is the cause `ambiguous-number`.
 
 use std::collections::BTreeSet;
 
@@ -13,8 +13,8 @@ const NAMES: [&str; 8] = [
     "name", "parent", "seller", "buyer", "member", "meters", "column", "serves",
 ];
 
-/// Checks a community file with its variants and sweeps, and returns the warnings. Invalid TOML is left to
-/// the caller.
+/// Checks a community file with its variants and sweeps, and returns how each ambiguous number is read.
+/// Invalid TOML is left to the caller.
 pub(crate) fn check(text: &str) -> Result<BTreeSet<String>, CommunityError> {
     let mut warnings = BTreeSet::new();
     check_value(

@@ -19,9 +19,11 @@ use super::batteries::operated::Operated;
 use super::magnitude::Bound;
 use super::outcome::Account;
 use super::totals::Totals;
-use super::{Inputs, Market};
+use super::{Inputs, Market, price_units};
+use crate::findings::Finding;
 use crate::input::community::Community;
 use crate::input::meter_values::MeterValues;
+use crate::input::variant::AS_AGREED;
 use crate::{CommunityError, Error};
 pub use ranges::ObservationRanges;
 
@@ -190,9 +192,9 @@ pub struct SteppedMarket {
 impl SteppedMarket {
     pub(crate) fn new(
         community: Community,
-        values: MeterValues,
+        mut values: MeterValues,
         names: Option<&[String]>,
-    ) -> Result<Self, CommunityError> {
+    ) -> Result<Self, Error> {
         let members = setup::choose(&community, names)?;
         setup::check(&community, values.epochs().count())?;
 
@@ -221,6 +223,14 @@ impl SteppedMarket {
             bills: vec![0; community.member.len()],
             orders: Vec::new(),
         };
+
+        if let Some(price) = price_units::suspect(&community, &values, start.market.prices()) {
+            let variant = AS_AGREED.to_owned();
+            values.accept(
+                &community,
+                vec![Finding::SuspectPrice { variant, price }.report()],
+            )?;
+        }
 
         let mut agent_of = vec![None; community.member.len()];
         for (agent, member) in members.into_iter().enumerate() {

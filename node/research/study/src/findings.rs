@@ -1,0 +1,159 @@
+//! The causes that stop a study unless they are accepted. Missing values have [their own module](crate::input::gaps).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use causes::{Cause, Remedy, Report};
+use formatting::abridged_list;
+use serde::Serialize;
+
+use crate::input::community::Community;
+use crate::input::gaps::MISSING_VALUES;
+use crate::input::quantity::spelling;
+use crate::trade::price_units::SuspectPrice;
+use crate::{CommunityError, Error, MeterValues};
+
+const SPREAD_VALUES: &str = "spread-values";
+const AMBIGUOUS_NUMBER: &str = "ambiguous-number";
+const SUSPECT_PRICE: &str = "suspect-price";
+const STALE_TRADES: &str = "stale-trades";
+/// The most members or variants that a message lists.
+const MAX_NAMED: usize = 20;
+
+/// The names of the causes that can stop a study.
+pub const CAUSES: &[&str] = &[
+    MISSING_VALUES,
+    SPREAD_VALUES,
+    AMBIGUOUS_NUMBER,
+    SUSPECT_PRICE,
+    STALE_TRADES,
+];
+
+/// What can make a study's results wrong.
+#[derive(Clone, Debug, Serialize)]
+#[serde(untagged)]
+pub(crate) enum Finding {
+    SpreadValues {
+        /// By member: the days over which its values were spread.
+        days: BTreeMap<String, u64>,
+    },
+    AmbiguousNumber {
+        readings: BTreeSet<String>,
+    },
+    SuspectPrice {
+        variant: String,
+        #[serde(flatten)]
+        price: SuspectPrice,
+    },
+    StaleTrades {
+        variants: Vec<String>,
+    },
+}
+
+impl Cause for Finding {
+    const NAMES: &'static [&'static str] = CAUSES;
+
+    fn name(&self) -> &'static str {
+        match self {
+            Self::SpreadValues { .. } => SPREAD_VALUES,
+            Self::AmbiguousNumber { .. } => AMBIGUOUS_NUMBER,
+            Self::SuspectPrice { .. } => SUSPECT_PRICE,
+            Self::StaleTrades { .. } => STALE_TRADES,
+        }
+    }
+}
+
+impl Finding {
+    /// Finds the members or meters that have quarter-hours whose values were spread over a day or more.
+    pub(crate) fn of_spreading<'a>(quarters: impl Iterator<Item = (&'a str, u64)>) -> Option<Self> {
+        let mut days = BTreeMap::new();
+        for (name, count) in quarters.filter(|(_, count)| *count > 0) {
+            // Rounding evens out the days on which clocks change.
+            days.insert(name.to_owned(), ((count + 48) / 96).max(1));
+        }
+        (!days.is_empty()).then_some(Self::SpreadValues { days })
+    }
+
+    pub(crate) fn report(&self) -> Report {
+        let (message, advice) = match self {
+            Self::SpreadValues { days } => {
+                let affected = days.iter().map(|(name, days)| match days {
+                    1 => format!("{name} (1 day)"),
+                    _ => format!("{name} ({days} days)"),
+                });
+                let message = format!(
+                    "values of {} were spread evenly over a day or more, so trades and savings may be far off: a solar roof then \
+                     feeds in all night",
+                    abridged_list(affected, MAX_NAMED)
+                );
+                (message, "Use files with hours or quarter-hours")
+            }
+            Self::AmbiguousNumber { readings } => (
+                Vec::from_iter(readings.iter().map(String::as_str)).join("; "),
+                "Write it in one of these ways",
+            ),
+            Self::SuspectPrice { variant, price } => (format!("{variant}: {price}"), "Correct its unit"),
+            Self::StaleTrades { variants } => {
+                let message = format!(
+                    "{}: the saved trades were made for other inputs: the period, members, needs, surpluses or prices have \
+                     changed, so these are not the mechanism's results",
+                    abridged_list(variants, MAX_NAMED)
+                );
+                (message, "Run the mechanism again in Python, and save the study")
+            }
+        };
+        Report::of(self, message).remedy(Remedy::new(advice))
+    }
+}
+
+impl MeterValues {
+    /// Refuses the causes that show before any trading, in these values and in the community's `text`.
+    pub(crate) fn check_input(&mut self, text: &str, variants: &[&Community]) -> Result<(), Error> {
+        let described = variants[0];
+        described
+            .accepted
+            .check(&[CAUSES])
+            .map_err(|unknown| CommunityError::about(&unknown.name, unknown.to_string()))?;
+
+        let mut reports = Vec::from_iter(self.gaps.find(variants));
+        reports.extend(self.spread.as_ref().map(Finding::report));
+        let readings = spelling::check(text)?;
+        if !readings.is_empty() {
+            reports.push(Finding::AmbiguousNumber { readings }.report());
+        }
+        self.accept(described, reports)
+    }
+
+    /// Refuses the causes that the community hasn't accepted, and records the others.
+    pub(crate) fn accept(&mut self, community: &Community, reports: Vec<Report>) -> Result<(), Error> {
+        let open = community.accepted.open(&reports);
+        if !open.is_empty() {
+            return Err(Error::Causes(open));
+        }
+
+        let notes = warnings(&reports).map(|warning| format!("warning: {warning}"));
+        self.notes.extend(notes);
+        self.accepted.extend(reports);
+        Ok(())
+    }
+}
+
+/// Words accepted causes, except for missing values, which are listed gap by gap.
+pub(crate) fn warnings(accepted: &[Report]) -> impl Iterator<Item = String> {
+    let others = accepted.iter().filter(|report| report.name != MISSING_VALUES);
+    others.map(|report| format!("{} (accepted: {})", report.message, report.name))
+}
+
+/// Words causes for callers that have no `--accept`, such as Python and scenarios.
+pub(crate) fn in_one_message(reports: &[Report]) -> String {
+    let mut sentences = Vec::new();
+    for report in reports {
+        sentences.push(format!("{}: {}", report.name, report.message));
+        sentences.extend(report.remedies.iter().map(|remedy| remedy.advice.clone()));
+    }
+
+    let names = Vec::from_iter(BTreeSet::from_iter(reports.iter().map(|report| &report.name)));
+    sentences.push(format!(
+        "If it is intended, add accept = {names:?} after the community's name"
+    ));
+    sentences.join(". ")
+}
