@@ -145,3 +145,54 @@ fn a_dry_run_stops_at_files_that_differ_and_its_remedy_has_no_token() {
         410
     );
 }
+
+/// Five-minute rows from the first quarter-hour of [`table`] on.
+fn by_minute(heading: &str, minutes: impl Iterator<Item = u64>) -> String {
+    let mut text = format!("start,{heading} (Wh)\n");
+    for minute in minutes {
+        let start = jiff::Timestamp::from_second((FIRST * 900 + minute * 60).cast_signed()).expect("a time");
+        text += &format!("{start},{}\n", 100 + minute * 7 % 90);
+    }
+    text
+}
+
+#[test]
+fn a_quarter_hour_that_lacks_a_row_stops_until_it_is_accepted() {
+    let node = Node::start();
+    let minutes = (0..1440).step_by(5).filter(|minute| *minute != 725);
+    let file = by_minute("consumption", minutes);
+
+    let found = causes(&node.run(&["--meter", "ann"], &[&file]));
+    let facts = Vec::from_iter(found.iter().map(|cause| {
+        json!([
+            cause["name"],
+            cause["meters"],
+            cause["firstEpoch"],
+            cause["values"]
+        ])
+    }));
+    assert_eq!(facts, [json!(["missing-values", ["ann"], FIRST + 48, 1])]);
+
+    node.import(&["--meter", "ann", "--accept", "missing-values"], &[&file]);
+    assert_eq!(node.metered("ann", 48).drawn_wh, 270);
+
+    // A community imports all of its files again each month.
+    node.import(&["--meter", "ann"], &[&file]);
+}
+
+#[test]
+fn whole_missing_quarter_hours_and_a_plants_nights_stop_no_import() {
+    let node = Node::start();
+    let minutes = || (0..2880).step_by(5);
+
+    let load = by_minute(
+        "consumption",
+        minutes().filter(|minute| !(720..735).contains(minute)),
+    );
+    node.import(&["--meter", "ann"], &[&load]);
+    assert_eq!(node.metered("ann", 48), Metered::default());
+
+    let daylight = minutes().filter(|minute| (365..1180).contains(&(minute % 1440)));
+    node.import(&["--meter", "roof"], &[&by_minute("production", daylight)]);
+    assert_eq!(node.metered("roof", 24).fed_in_wh, 305);
+}

@@ -352,6 +352,41 @@ fn only_a_plants_night_may_be_missing() {
     assert!(other_day.unwrap_err().says(phrase!("96 quarter-hours missing")));
 }
 
+/// A file with a row for each of these minutes after the start of 1 July 2025.
+fn by_minute(heading: &str, minutes: impl Iterator<Item = u64>) -> String {
+    let mut text = format!("start,{heading} (Wh)\n");
+    for minute in minutes {
+        let day = 1 + minute / 1440;
+        let time = format!("{:02}:{:02}", minute / 60 % 24, minute % 60);
+        text += &format!("2025-07-0{day} {time},{}\n", 100 + minute * 7 % 90);
+    }
+    text
+}
+
+#[test]
+fn a_row_that_is_missing_within_a_quarter_hour_is_an_error() {
+    for missing in [720, 725, 730] {
+        let minutes = (0..1440).step_by(5).filter(|minute| *minute != missing);
+        let error = with_file("2025-07-01", &by_minute("consumption", minutes), "", "").unwrap_err();
+        assert!(
+            error.says(phrase!("within the quarter-hour from 1 July 2025 12:00")),
+            "{error}"
+        );
+    }
+}
+
+#[test]
+fn rows_may_be_missing_on_another_day_and_at_a_plants_dusk_and_dawn() {
+    let minutes = || (0..2880).step_by(5);
+
+    let load = by_minute("consumption", minutes().filter(|minute| *minute != 1440 + 725));
+    assert_eq!(values(with_file("2025-07-01", &load, "", "").unwrap())[48], 405);
+
+    let daylight = minutes().filter(|minute| (365..1180).contains(&(minute % 1440)));
+    let plant = by_minute("production", daylight);
+    assert_eq!(values(with_file("2025-07-01", &plant, "", "").unwrap())[24], -305);
+}
+
 #[test]
 fn a_meter_chooses_its_series_and_answers_the_readers_questions() {
     let meters = hourly("meter,consumption (Wh)", &["A,{}", "B,1{}"], 0..24);

@@ -27,6 +27,8 @@ pub struct Review {
     spans: BTreeMap<String, Range<u64>>,
     /// Whether two files may have values of the same meter and epoch.
     pub may_overlap: bool,
+    /// Whether any value lacks some of its rows.
+    pub has_partial_values: bool,
     /// For each meter that is named after a file: the first such file, and one of the same name in another
     /// folder.
     named_after: BTreeMap<String, (PathBuf, Option<PathBuf>)>,
@@ -47,11 +49,13 @@ impl Review {
             zone: None,
             spans: BTreeMap::new(),
             may_overlap: false,
+            has_partial_values: false,
             named_after: BTreeMap::new(),
         }
     }
 
     pub(crate) fn look(&mut self, value: &Value) {
+        self.has_partial_values |= value.is_partial;
         if value.drawn.unsigned_abs() > max_wh(self.fuse) {
             self.too_large += 1;
             if self.spikes.len() < NAMED {

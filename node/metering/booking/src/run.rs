@@ -238,7 +238,7 @@ impl<'a> Booking<'a> {
         let mut ahead = planning.clone();
         planning.planner.findings = Findings::default();
         for epochs in later {
-            if self.may_replace_values(epochs).await? {
+            if self.sources.has_partial_values || self.may_replace_values(epochs).await? {
                 let window = self.sources.load(epochs, &mut Overruled::default())?;
                 let lookup = Lookup::new(self.client, &window).await?;
                 self.plan(&lookup, &window, &mut ahead, Some(&mut shares), NOTHING_BOOKED)

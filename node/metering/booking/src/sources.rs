@@ -19,6 +19,8 @@ pub struct Sources<'a> {
     pub clock: Clock,
     /// Whether two files may have values of the same meter and epoch.
     pub may_overlap: bool,
+    /// Whether any value lacks some of its rows.
+    pub has_partial_values: bool,
 }
 
 impl Sources<'_> {

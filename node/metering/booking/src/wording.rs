@@ -97,6 +97,17 @@ pub(crate) fn report(cause: &Cause, clock: &Clock, is_listed: bool) -> Report {
                 .remedy(Remedy::new(OTHER_ENERGY).run(keep))
                 .remedy(Remedy::new("If the files correct those values").run(replace))
         }
+        Cause::MissingValues { file, meters, extent } => {
+            let message = format!(
+                "{file} lacks rows within a quarter-hour, so {} of {}, {}, may be too small",
+                values(extent.values),
+                names(meters),
+                period(extent, clock)
+            );
+            Report::of(cause, message).remedy(Remedy::new(
+                "Add the missing rows, with 0 where there was no energy. If you accept the cause, they count as 0, and no bill says so",
+            ))
+        }
     }
 }
 

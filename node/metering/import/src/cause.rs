@@ -1,4 +1,5 @@
-//! The values that an import would replace although nothing ranks them below the files' values.
+//! The values that an import would book in part, or replace although nothing ranks them below the files'
+//! values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -49,16 +50,32 @@ pub enum Cause {
         #[serde(flatten)]
         extent: Extent,
     },
+    /// Rows are missing within quarter-hours. No bill could tell their values from complete ones.
+    MissingValues {
+        /// The file that lacks them.
+        file: String,
+        /// The meters whose rows they are.
+        meters: BTreeSet<Arc<str>>,
+        /// The values that may be too small.
+        #[serde(flatten)]
+        extent: Extent,
+    },
 }
 
 impl causes::Cause for Cause {
-    const NAMES: &'static [&'static str] = &["undone-correction", "conflicting-files", "replaced-label"];
+    const NAMES: &'static [&'static str] = &[
+        "undone-correction",
+        "conflicting-files",
+        "replaced-label",
+        "missing-values",
+    ];
 
     fn name(&self) -> &'static str {
         match self {
             Cause::UndoneCorrection { .. } => "undone-correction",
             Cause::ConflictingFiles { .. } => "conflicting-files",
             Cause::ReplacedLabel { .. } => "replaced-label",
+            Cause::MissingValues { .. } => "missing-values",
         }
     }
 }
@@ -119,6 +136,8 @@ pub struct Findings {
     /// By the places of the loser and the winner.
     by_files: BTreeMap<[usize; 2], Loss>,
     by_label: BTreeMap<Arc<str>, Loss>,
+    /// By the place of the file that lacks rows.
+    partial: BTreeMap<usize, Loss>,
 }
 
 impl Findings {
@@ -166,6 +185,12 @@ impl Findings {
         loss.extent.add(cell.epoch, total.drawn);
     }
 
+    pub(crate) fn add_partial(&mut self, window: &Window, entry: &Entry) {
+        let loss = self.partial.entry(window.file(entry)).or_default();
+        loss.meters.insert(Arc::clone(&window.meters[entry.meter]));
+        loss.extent.add(entry.epoch, entry.drawn);
+    }
+
     /// The causes. `paths` are those of the files.
     pub fn into_causes(self, paths: &[PathBuf]) -> Vec<Cause> {
         let mut causes = Vec::new();
@@ -199,6 +224,10 @@ impl Findings {
                 meters,
                 extent,
             });
+        }
+        for (place, Loss { meters, extent, .. }) in self.partial {
+            let file = paths[place].display().to_string();
+            causes.push(Cause::MissingValues { file, meters, extent });
         }
         causes
     }

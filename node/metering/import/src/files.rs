@@ -110,6 +110,7 @@ impl Files<'_> {
                         order: narrow(window.entries.len()),
                         issued: 0,
                         estimated: value.estimated,
+                        is_partial: value.is_partial,
                     });
                 }
             })?;

@@ -77,6 +77,7 @@ impl Ledger {
                 epoch: EPOCH,
                 drawn: file.drawn,
                 estimated: file.is_estimate,
+                is_partial: false,
                 line: 0,
             });
 

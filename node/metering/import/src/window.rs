@@ -21,6 +21,7 @@ pub struct Entry {
     /// When it was issued, in Unix seconds; 0 if its format doesn't say.
     pub(crate) issued: u32,
     pub(crate) estimated: bool,
+    pub(crate) is_partial: bool,
 }
 
 /// A channel, and the place of its file.
@@ -66,6 +67,7 @@ impl Entry {
             epoch: self.epoch,
             drawn: self.drawn,
             estimated: self.estimated,
+            is_partial: self.is_partial,
             line: 0,
         }
     }
@@ -89,6 +91,7 @@ impl Window {
             order: 0,
             issued: 0,
             estimated: true,
+            is_partial: false,
         };
         Self {
             entries: epochs.map(zero).collect(),

@@ -104,3 +104,44 @@ fn only_known_causes_can_be_accepted() {
         assert!(matches!(result, Err(Error::Community(_))));
     }
 }
+
+/// Runs the study from two days of five-minute rows. The roof has rows from 06:05 to 19:40, and the house
+/// lacks those of these minutes.
+fn run_by_minute(missing: &[i64]) -> Result<Study, Error> {
+    let mut roof = "start,production (Wh)\n".to_owned();
+    let mut house = "start,consumption (Wh)\n".to_owned();
+    for minute in (0..2880).step_by(5) {
+        let start = jiff::Timestamp::from_second(FIRST * 900 + minute * 60).expect("a time");
+        let row = format!("{start},{}\n", 100 + minute * 7 % 90);
+        if (365..1180).contains(&(minute % 1440)) {
+            roof += &row;
+        }
+        if !missing.contains(&minute) {
+            house += &row;
+        }
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    std::fs::write(folder.path().join("roof.csv"), roof).expect("written");
+    std::fs::write(folder.path().join("house.csv"), house).expect("written");
+
+    let source = Source {
+        text: community(&["roof", "house"], "buy = '30 ct'").replace("m.csv", "*.csv"),
+        folder: folder.path().to_owned(),
+        ..Source::default()
+    };
+    source.run(|_, _| Ok(()))
+}
+
+#[test]
+fn a_row_that_is_missing_within_a_quarter_hour_is_a_cause() {
+    let Err(Error::Causes(causes)) = run_by_minute(&[725]) else {
+        panic!("no cause");
+    };
+    assert_eq!(causes[0].name, "missing-values");
+    assert_eq!(causes[0].facts["partial"].as_array().map(Vec::len), Some(1));
+}
+
+#[test]
+fn a_night_may_begin_and_end_within_a_quarter_hour() {
+    assert_eq!(run_by_minute(&[]).expect("no gaps").values.missing, [""; 0]);
+}

@@ -149,6 +149,7 @@ impl CommunityImport {
             layouts: &layouts,
             clock: Clock::of(Some(&community.operation.time_zone)),
             may_overlap: review.may_overlap,
+            has_partial_values: review.has_partial_values,
         };
         let sealer = seal_right::sealer(client).await?;
         let sealed_before = sealed_before(sealer, now)?;

@@ -29,7 +29,7 @@ use super::support::meter_client;
 /// The layout is detected and summarised in one line. If a file is ambiguous, the error has a draft layout to
 /// complete. Values are booked as totals: the same energy counts once under any heading, and a changed value
 /// is a correction. The command stops with exit code 1 if it would undo a correction, erase another label,
-/// or choose between two files by their order.
+/// choose between two files by their order, or book a quarter-hour that lacks some of its rows.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples: gridseal import --dry-run readings.csv            summarise the file; needs no cluster
@@ -145,6 +145,7 @@ impl Import {
             layouts: &layouts,
             clock: review.clock(),
             may_overlap: review.may_overlap,
+            has_partial_values: review.has_partial_values,
         };
         let consent = &self.settings.conflicts.consent();
         if self.dry_run {

@@ -41,6 +41,10 @@ pub(super) enum Error {
     UnknownSeries { wanted: String, known: String },
     #[error("{gaps}; complete the file, or choose another `day`. It has {summary}")]
     Missing { gaps: String, summary: String },
+    #[error(
+        "rows are missing within the quarter-hour from {0}; complete the file, with 0 where there was no energy, or choose another `day`"
+    )]
+    Partial(String),
 }
 
 /// What a meter's entry says about its file.
@@ -73,6 +77,8 @@ struct Selection {
     columns: BTreeMap<Arc<str>, Column>,
     /// The first labels that weren't chosen.
     other_labels: Vec<Arc<str>>,
+    /// A quarter-hour of the day that lacks some of its rows.
+    partial: Option<u64>,
 }
 
 impl MeterFile<'_> {
@@ -108,6 +114,10 @@ impl MeterFile<'_> {
                 "{}, counted as a night without feed-in",
                 day.local.missing(meter, &nights)
             ));
+        }
+
+        if let Some(quarter) = selection.partial {
+            return Err(Error::Partial(day.local.moment(quarter)));
         }
 
         self.record(&notes, &mut sources.notes);
@@ -184,7 +194,7 @@ fn describe(report: &Report) -> Vec<String> {
 
 /// What is missing.
 fn warnings(report: &Report) -> Vec<String> {
-    let mut warnings = Vec::from_iter(report.incomplete());
+    let mut warnings = Vec::new();
     if report.began_anew > 0 {
         warnings.push(format!(
             "a counter restarted or jumped {} times; the energy of those intervals is unknown",
@@ -214,6 +224,9 @@ impl Selection {
         if day.quarters.contains(&value.epoch) {
             let wh = column.wh.entry(value.epoch).or_default();
             *wh = wh.saturating_add(value.drawn);
+            if value.is_partial {
+                self.partial.get_or_insert(value.epoch);
+            }
         }
     }
 

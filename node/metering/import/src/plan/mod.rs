@@ -174,8 +174,15 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Records the values of one meter and epoch that these changes drop or replace without a reason.
+    /// Records the values of one meter and epoch that these changes book in part, or drop or replace without
+    /// a reason.
     fn find_causes(&mut self, window: &Window, cell: &[Entry], stored: &Stored, changes: &[Change<'_>]) {
+        // A value that the ledger has already was accepted, and stops no later import of its file.
+        for change in changes {
+            if change.clear.is_none() && change.entry.is_partial {
+                self.findings.add_partial(window, change.entry);
+            }
+        }
         for displaced in window.displaced(&cell[0]) {
             if !was_superseded(window, &displaced.entry, stored, changes) {
                 self.findings.add_displaced(window, displaced, self.conflicts);

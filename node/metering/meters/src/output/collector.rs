@@ -56,6 +56,8 @@ struct Series {
     seen: Epochs,
     /// The epochs with a share of an amount that covers a day or more.
     spread: Epochs,
+    /// The epochs that lack some of their rows.
+    partial: Epochs,
     totals: Totals,
 }
 
@@ -144,6 +146,7 @@ impl<'a> Collector<'a> {
                     drawn: 0,
                     label: label.into(),
                     estimated: false,
+                    is_partial: false,
                     line: 0,
                 },
                 meter_number: *self.meters.entry(meter.to_owned()).or_insert(next_meter),
@@ -153,6 +156,7 @@ impl<'a> Collector<'a> {
                 starts: (i64::MAX, i64::MIN),
                 seen: Epochs::default(),
                 spread: Epochs::default(),
+                partial: Epochs::default(),
                 totals: Totals::default(),
             });
         }
@@ -317,6 +321,16 @@ impl<'a> Collector<'a> {
         self.series[series].seen.join(epochs);
     }
 
+    /// Records the quarter-hours that a gap cuts into. It must come before the amount that follows the gap,
+    /// which closes the earlier one.
+    pub(crate) fn mark_gap(&mut self, series: usize, (start, end): (i64, i64)) {
+        for edge in [start, end] {
+            if edge % EPOCH_SECONDS != 0 {
+                self.series[series].partial.mark(epoch_of(edge));
+            }
+        }
+    }
+
     /// The number and the watt-hours of a series' readings in a span, if they fill it and are still
     /// remembered.
     pub(crate) fn count(&mut self, series: usize, span: (i64, i64)) -> Option<(usize, f64)> {
@@ -430,6 +444,7 @@ impl Series {
         value.epoch = open.epoch.unsigned_abs();
         value.drawn = drawn;
         value.estimated = open.estimated;
+        value.is_partial = self.partial.has(open.epoch);
         value.line = open.line;
         sink(value);
     }

@@ -31,6 +31,9 @@ pub struct Value {
     pub label: Arc<str>,
     /// Whether it is a substitute value, or interpolated from a longer interval.
     pub estimated: bool,
+    /// Whether rows are missing within its quarter-hour, so that it may be too small.
+    #[serde(skip)]
+    pub is_partial: bool,
     /// Its first line in the file.
     #[serde(skip)]
     pub line: u64,

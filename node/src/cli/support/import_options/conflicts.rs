@@ -23,7 +23,7 @@ pub(in crate::cli) struct ConflictOptions {
     /// part.
     #[arg(long)]
     override_readings: bool,
-    /// Replace values although this cause was found; may be given several times. See
+    /// Book values although this cause was found; may be given several times. See
     /// docs/reference/causes.md.
     #[arg(long, value_name = "NAME", value_parser = causes::names(&[Cause::NAMES]))]
     accept: Vec<String>,

@@ -285,6 +285,11 @@ impl<'a, 'b> Booking<'a, 'b> {
         self.into.mark_appended(entry.series, epochs);
     }
 
+    /// Records a time for which a source lacks rows.
+    pub(crate) fn mark_gap(&mut self, source: usize, gap: TimeSpan) {
+        self.into.mark_gap(self.entries[source].series, gap.bounds());
+    }
+
     #[inline(always)]
     fn book(&mut self, source: usize, amount: &Amount, report: &mut Report) {
         let entry = &mut self.entries[source];

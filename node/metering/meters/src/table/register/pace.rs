@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use super::{Output, Reading, Register};
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Key, Point, Strict};
-use crate::base::energy::EPOCH_SECONDS;
+use crate::base::energy::{EPOCH_SECONDS, Flow};
 use crate::base::error::Problem;
 use crate::base::timestamp::IntervalLabel;
 use crate::layout::{STEPS, Variation};
@@ -204,8 +204,11 @@ impl Register {
             out.report
                 .problem_at(Some(gap.bounds()), Problem { line, reason });
         } else {
-            let (_, gaps) = out.report.short_gaps.get_or_insert((line, 0));
-            *gaps += 1;
+            if !self.may_be_night(gap) {
+                let (_, gaps) = out.report.short_gaps.get_or_insert((line, 0));
+                *gaps += 1;
+                out.booking.mark_gap(self.settings.source, gap);
+            }
             if out.layout.holds.is_none() && reading.unit.is_power() {
                 let energy = reading
                     .unit
@@ -217,6 +220,13 @@ impl Register {
                 );
             }
         }
+    }
+
+    /// An inverter stops and starts within a quarter-hour. The whole ones in between are missing too, and
+    /// callers judge by those whether it was a night.
+    fn may_be_night(&self, gap: TimeSpan) -> bool {
+        let may_feed_in = self.settings.flow == Flow::FedIn || self.settings.positive_is_fed_in.is_some();
+        may_feed_in && gap.seconds() >= HOUR
     }
 }
 
