@@ -726,9 +726,9 @@ fn a_markets_own_bill_is_refused_for_a_participants_cleared_value() {
 }
 
 #[test]
-fn a_year_is_questioned_unless_its_epoch_has_values() {
+fn a_year_is_refused_unless_its_epoch_has_values() {
     let cluster = &Plan::nodes(1).start();
-    for (epoch, is_questioned) in [(2025, true), (2027, false)] {
+    for (epoch, expected) in [(2025, (2, true)), (2027, (0, false))] {
         cluster.ok(
             1,
             "balancing.setSettlement",
@@ -737,7 +737,7 @@ fn a_year_is_questioned_unless_its_epoch_has_values() {
         let Output { code, stderr, .. } = run(cluster, "bill mill --from 2026 --to 2027 --draft");
         assert_eq!(
             (code, stderr.says(phrase!("begins at 1970-01-22"))),
-            (0, is_questioned),
+            expected,
             "{stderr}"
         );
     }

@@ -44,15 +44,27 @@ fn before_rules_6_a_capped_pool_is_resealed_only_in_epochs_that_have_changed() {
 }
 
 #[test]
-fn sealing_warns_of_years_that_are_read_as_empty_epochs() {
+fn a_year_that_is_read_as_an_empty_epoch_is_refused() {
     let node = Node::start();
-    for _ in 0..2 {
-        assert!(
-            node.command("seal --from 2026 --to 2027")
-                .stderr
-                .says(phrase!("begins at 1970-01-22"))
-        );
+    for line in [
+        "seal --from 2026 --to 2027",
+        "book mill --drawn 1kWh --at 2026",
+        "import --clear mill --from 2026 --to 2027",
+    ] {
+        let output = node.0.cli(&Vec::from_iter(line.split(' ')));
+        assert_eq!(output.code, 2, "{line}: {}", output.stderr);
+        assert!(output.stderr.says(phrase!("begins at 1970-01-22")), "{line}");
     }
+}
+
+#[test]
+fn other_epoch_numbers_and_years_with_values_are_sealed() {
+    let node = Node::start();
+    assert!(
+        node.command("seal --from 1 --to 2")
+            .stderr
+            .says(phrase!("begins at 1970-01-01"))
+    );
     assert!(
         !node
             .command("seal --from 1934492 --to 1934493")

@@ -17,7 +17,7 @@ use terminal::progress::Progress;
 use terminal::{outln, text};
 
 use super::support::client;
-use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
+use super::support::period::{PeriodOptions, check_epoch_numbers};
 
 /// How long a request is retried.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -185,7 +185,7 @@ impl Command {
                 epoch_text::start(current, epoch_ms)
             )));
         }
-        warn_of_epoch_numbers(client, &period, epoch_ms).await;
+        check_epoch_numbers(client, &period, epoch_ms).await?;
         if end > current {
             text::note(&format!(
                 "The epochs from {} on haven't ended and are left out.",

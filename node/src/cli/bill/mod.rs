@@ -27,7 +27,7 @@ use self::wording::Wording;
 use super::support::bill_commands::BillCommands;
 use super::support::client;
 use super::support::input_limit::LimitOption;
-use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
+use super::support::period::{PeriodOptions, check_epoch_numbers};
 
 /// How long a request is retried.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -279,7 +279,7 @@ impl Command {
             notes,
         } = fetched;
 
-        warn_of_epoch_numbers(client, &proof.period, proof.genesis.epoch_ms).await;
+        check_epoch_numbers(client, &proof.period, proof.genesis.epoch_ms).await?;
         advice::print_notes(&notes);
         if let Some(why) = bill.why_no_amount() {
             let why = ::causes::complete(why, &proofs::bill::mentions());

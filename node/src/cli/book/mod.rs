@@ -126,7 +126,7 @@ impl Book {
             )));
         }
         let seals = self.seal && seal_right::check(client).await?;
-        period::warn_of_single_epoch(client, &period, clock.epoch_ms).await;
+        period::check_single_epoch(client, &period, clock.epoch_ms).await?;
 
         let is_new = !new_meters(client, once(&*self.meter)).await?.is_empty();
         let window = Window::of_zeros(&self.meter, once(epoch));

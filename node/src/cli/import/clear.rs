@@ -21,6 +21,7 @@ use terminal::progress::Progress;
 use terminal::{outln, text, thousands};
 
 use crate::cli::support::client;
+use crate::cli::support::period::check_epoch_numbers;
 
 /// The options that need files. They are refused, because one such as `--flow` would seem to limit what is
 /// cleared.
@@ -82,8 +83,11 @@ impl Options {
             Some(LAST) => Some(last.as_str()),
             other => other,
         });
-        Period::parse_in(self.month.as_deref(), edges.into(), zone, EPOCH_MS)
-            .map_err(|error| Failure::Usage(format!("--{error}")))
+        let period = Period::parse_in(self.month.as_deref(), edges.into(), zone, EPOCH_MS)
+            .map_err(|error| Failure::Usage(format!("--{error}")))?;
+
+        check_epoch_numbers(client, &period, EPOCH_MS).await?;
+        Ok(period)
     }
 }
 

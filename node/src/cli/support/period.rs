@@ -1,5 +1,6 @@
 //! The options that name a period, for `bill`, `seal` and `book`.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use calls::epoch_clock::{EpochClock, LAST};
@@ -21,6 +22,8 @@ use super::zone::ZoneOption;
 /// The start of the year 2000 in Unix milliseconds. A year or a month that is read as an epoch lies before
 /// it.
 const YEAR_2000_MS: u64 = 946_684_800_000;
+/// The numbers that look like a year, as in `ppa`.
+const YEARS: RangeInclusive<u64> = 2000..=2099;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
@@ -133,21 +136,30 @@ pub(in crate::cli) fn single_epoch(at: &str, zone: &TimeZone, clock: EpochClock)
     Period::parse_in(None, (Some(&epoch), Some(&epoch)), zone, clock.epoch_ms).map_err(|_| malformed())
 }
 
-/// Warns of a period such as `--from 2026 --to 2027`, unless the cluster really has values in those epochs.
-pub(in crate::cli) async fn warn_of_epoch_numbers(client: &Client, period: &Period, epoch_ms: u64) {
+/// Refuses a period such as `--from 2026 --to 2027`, and warns of any other that begins before the year 2000,
+/// unless the cluster really has values in those epochs.
+pub(in crate::cli) async fn check_epoch_numbers(
+    client: &Client,
+    period: &Period,
+    epoch_ms: u64,
+) -> Result<(), Failure> {
     let advice = "a time as 2026-11-01T06:00, a day as 2026-11-01, or a month as --month 2026-11";
-    warn_if_unused(client, period, epoch_ms, advice).await;
+    check_used(client, period, epoch_ms, advice).await
 }
 
-/// Like [`warn_of_epoch_numbers`], for a command that takes only `--at`.
-pub(in crate::cli) async fn warn_of_single_epoch(client: &Client, period: &Period, epoch_ms: u64) {
-    warn_if_unused(client, period, epoch_ms, "a time as --at 2026-11-01T06:00").await;
+/// Like [`check_epoch_numbers`], for a command that takes only `--at`.
+pub(in crate::cli) async fn check_single_epoch(
+    client: &Client,
+    period: &Period,
+    epoch_ms: u64,
+) -> Result<(), Failure> {
+    check_used(client, period, epoch_ms, "a time as --at 2026-11-01T06:00").await
 }
 
-async fn warn_if_unused(client: &Client, period: &Period, epoch_ms: u64, advice: &str) {
+async fn check_used(client: &Client, period: &Period, epoch_ms: u64, advice: &str) -> Result<(), Failure> {
     let first = period.first.get();
     if first.saturating_mul(epoch_ms) >= YEAR_2000_MS {
-        return;
+        return Ok(());
     }
 
     // If the read fails, it isn't known whether there are values.
@@ -155,12 +167,16 @@ async fn warn_if_unused(client: &Client, period: &Period, epoch_ms: u64, advice:
         && list.used.is_empty()
         && let Ok(clock) = period.clock(epoch_ms)
     {
-        text::note(&format!(
-            "warning: this period begins at {}, and the cluster has no values in it. A plain number such as {first} is an epoch; write \
-             {advice}",
+        let message = format!(
+            "this period begins at {}, and the cluster has no values in it. A plain number such as {first} is an epoch; write {advice}",
             clock.show(first)
-        ));
+        );
+        if YEARS.contains(&first) {
+            return Err(Failure::Usage(message));
+        }
+        text::note(&format!("warning: {message}"));
     }
+    Ok(())
 }
 
 #[cfg(test)]
