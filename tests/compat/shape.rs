@@ -99,6 +99,7 @@ const NUMBERS: &[&str] = &[
 
 /// Fields with words for people.
 const WORDS: &[&str] = &[
+    "advice",
     "agreement",
     "error",
     "expected",
