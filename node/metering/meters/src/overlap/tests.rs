@@ -14,6 +14,7 @@ fn file(rows: &[Row], is_rounded: bool) -> Vec<Channel> {
             epoch: 0,
             drawn: *drawn,
             estimated: false,
+            is_partial: false,
             line: 0,
         });
     }
