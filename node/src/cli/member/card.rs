@@ -229,9 +229,7 @@ async fn add_with_cluster(addition: &Addition<'_>, client: &Client, status: &Sta
         ),
         0 => format!(
             "Node {id} is a member, and votes once it runs and has caught up. Its party starts it with the members' cards:\n  {}",
-            Command::new("node --join CARD...")
-                .option("fingerprint", fingerprint)
-                .printed()
+            join_command(&fingerprint).printed()
         ),
         _ => format!("Signed, but not in force yet: {missing} more admin(s) must run the same command."),
     };
@@ -246,4 +244,23 @@ fn print_entry(options: &AdminOptions, card: &Card, id: NodeId) {
         card.name,
         key_x(&card.admin_key)
     );
+}
+
+/// Each group of the fingerprint is an argument of its own, so that the line needs no quotes.
+fn join_command(fingerprint: &str) -> Command {
+    let groups = Vec::from_iter(fingerprint.split(' '));
+    Command::new("node --join CARD... --fingerprint").operands(&groups)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fingerprint_to_join_with_has_no_quotes() {
+        assert_eq!(
+            join_command("c6dd7cdb 2242f962").to_string(),
+            "gridseal node --join CARD... --fingerprint c6dd7cdb 2242f962"
+        );
+    }
 }
