@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use calls::leader;
-use causes::{Failure, at, printed};
+use causes::{Command, Failure, at, printed};
 use config::identity::card::{SignedCard, cluster_file_head};
 use config::identity::{self, key_x};
 use futures::future::join_all;
@@ -122,11 +122,13 @@ impl Joining<'_> {
         cards::number_key(data, &key_path, id)?;
         for voter in status.voters.iter().filter(|voter| !members.contains_key(voter)) {
             errln!(
-                "warning: you gave no card of node {voter}, so your commands won't contact it. Add it with: gridseal member add CARD --id {voter}"
+                "warning: you gave no card of node {voter}, so your commands won't contact it. Add it with: {}",
+                Command::new("member add CARD").option("id", voter).printed()
             );
         }
         errln!(
-            "This is node {id}. It votes once it has caught up, if the admins have promoted it. From now on, `gridseal node` starts it."
+            "This is node {id}. It votes once it has caught up, if the admins have promoted it. From now on, `{}` starts it.",
+            printed("node")
         );
         Ok(())
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use causes::printed;
 use ledger::log::generation::Lineage;
 use ledger::{Ledger, NodeId, Timestamp};
 use protocol::response::node::certificate::named;
@@ -11,9 +12,17 @@ use super::kept::Kept;
 use super::members::{KeyOrigin, PlannedVoter};
 use server::cluster::recovery::Source;
 
-pub(super) const REVOCATIONS: &str = "Keys and grants that were revoked after that entry become valid again, also those of admins. Before \
-    clients can reach the nodes, check `gridseal role list` and revoke them again. Offers and requests that were \
-    withdrawn after that entry return and can be approved, so check `gridseal ppa list` and `gridseal pending --signed` too.";
+/// The warning about what a recovery makes valid again.
+pub(super) fn revocations() -> String {
+    format!(
+        "Keys and grants that were revoked after that entry become valid again, also those of admins. Before \
+         clients can reach the nodes, check `{}` and revoke them again. Offers and requests that were \
+         withdrawn after that entry return and can be approved, so check `{}` and `{}` too.",
+        printed("role list"),
+        printed("ppa list"),
+        printed("pending --signed")
+    )
+}
 
 /// The text that is shown before anything is changed.
 pub fn describe(
@@ -40,7 +49,8 @@ pub fn describe(
     lines.extend(kept(source).iter().map(|line| format!("  {line}")));
     lines.push(format!(
         "\nMay be lost: every value, contract and seal that the cluster accepted after entry {cut}.\n  \
-         Clients must send these again. Certificates of blocks after {cut} are abandoned.\n  {REVOCATIONS}"
+         Clients must send these again. Certificates of blocks after {cut} are abandoned.\n  {}",
+        revocations()
     ));
     if ledger.next_gate().is_some() {
         lines.push(
@@ -116,9 +126,10 @@ fn voters(ledger: &Ledger, members: &[PlannedVoter]) -> Vec<String> {
         ));
     }
     if !removed.is_empty() || members.iter().any(is_changed) {
-        lines.push(
-            "Verifiers need a new list of keys for new certificates: `gridseal keys voters`.".to_owned(),
-        );
+        lines.push(format!(
+            "Verifiers need a new list of keys for new certificates: `{}`.",
+            printed("keys voters")
+        ));
     }
     lines
 }
@@ -139,8 +150,9 @@ pub fn sibling_warning(current: &Lineage, source: &Lineage) -> Option<String> {
     (!source.0.starts_with(&current.0)).then(|| {
         format!(
             "The source is from before generation {}, which this data directory is in. All of that generation is lost, and \
-             `gridseal verify` reports its certificates and those of the new one as a contradiction.",
-            current.number()
+             `{}` reports its certificates and those of the new one as a contradiction.",
+            current.number(),
+            printed("verify")
         )
     })
 }

@@ -12,7 +12,7 @@ use ledger::{Genesis, Signature};
 use serde::{Deserialize, Serialize};
 
 use super::kept::Kept;
-use super::plan::REVOCATIONS;
+use super::plan::revocations;
 
 const FORMAT: &str = "gridseal-recovery-v1";
 
@@ -94,11 +94,12 @@ impl Request {
     pub fn describe(&self) -> String {
         let recovery = &self.recovery;
         let mut text = format!(
-            "The admin {} asks for a new generation.\nIt keeps the log up to entry {} and block {} ({}); everything later is lost.\n{REVOCATIONS}\nIts voters:",
+            "The admin {} asks for a new generation.\nIt keeps the log up to entry {} and block {} ({}); everything later is lost.\n{}\nIts voters:",
             key_x(&recovery.admin),
             recovery.cut,
             recovery.block,
             recovery.head,
+            revocations(),
         );
         for member in &recovery.members {
             text += &format!(
