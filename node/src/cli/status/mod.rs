@@ -25,6 +25,7 @@ use protocol::response::node::status::Status as NodeStatus;
 use serde_json::{Value, json};
 use terminal::{outln, text};
 
+use super::printed_commands::Plain;
 use super::support::client;
 
 /// How long a call is retried.
@@ -103,6 +104,9 @@ impl Status {
         // A starting `up` may announce its cluster file only after the first check.
         let targets = self.targets().await?;
         let client = self.credentials.client(targets.callable.clone(), TIMEOUT)?;
+
+        // The errors of nodes that don't respond become part of the JSON.
+        let _plain = self.json.then(Plain::begin);
         Findings::of(&client, targets).await
     }
 
