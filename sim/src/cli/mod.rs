@@ -12,6 +12,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
+use crate::scenario::CaseError;
 use crate::scenario::examples::{self, Source};
 use crate::search::{exhaust, explore, mutants, shrink, sweep};
 use crate::{chaos, community};
@@ -35,8 +36,8 @@ struct Cli {
     /// `all` also lists GridSeal's own regression tests.
     #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "")]
     example: Option<String>,
-    /// Prints an error as `{"error": …}` on standard output, so that the Python package can tell it from the
-    /// progress.
+    /// Prints an error as `{"error": …, "places": …}` on standard output, so that the Python package can tell
+    /// it from the progress, and leave out the lines of files that it has generated.
     #[arg(long, hide = true, global = true)]
     json_errors: bool,
     #[command(subcommand)]
@@ -158,7 +159,12 @@ pub fn main() -> ExitCode {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(error) if cli.json_errors => {
-            terminal::outln!("{}", serde_json::json!({"error": error.to_string()}));
+            let of_file = error.get_ref().and_then(|inner| inner.downcast_ref());
+            let places = of_file.map(CaseError::places);
+            terminal::outln!(
+                "{}",
+                serde_json::json!({"error": error.to_string(), "places": places})
+            );
             ExitCode::from(2)
         }
         Err(e) => {

@@ -223,10 +223,7 @@ impl Raw {
             if let Some(span) = span {
                 let what =
                     format!("a scenario with meters has only the clients that report them; remove `{key}`");
-                return Err(Mistake {
-                    offset: span.start,
-                    what,
-                });
+                return Err(Mistake::at_offset(span.start, what));
             }
         }
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -36,16 +35,21 @@ class Prepared:
     out: Path | None = None
     """The folder that keeps those files."""
 
-    def explain(self, text: str) -> str:
-        """Removes the paths and lines of temporary files, which the user never sees. Commands name the kept file."""
+    def explain(self, text: str, places: Mapping[str, str] | None = None) -> str:
+        """Removes the paths and lines of temporary files, which the user never sees. Commands name the kept file.
+
+        `places` are those of the simulator's error: by file, the words with which the text names its line.
+        """
         if self.generated is None:
             return text
         study = self.generated / STUDY_FOLDER
-        files = f"{re.escape(self.argument)}|{re.escape(str(study / _folder.COMMUNITY))}"
-        text = re.sub(rf"(?:{files})(?::\d+|[:,] line \d+)?: ", "", text)
+        for file in (self.argument, str(study / _folder.COMMUNITY)):
+            if places and file in places:
+                text = text.replace(places[file], "")
+            text = text.replace(f"{file}: ", "")
 
         name = "SCENARIO" if self.out is None else shlex.quote(str(self.out / FILE))
-        text = re.sub(rf"('?){re.escape(self.argument)}\1", lambda _: name, text)
+        text = text.replace(f"'{self.argument}'", self.argument).replace(self.argument, name)
         return text.replace(f"{study}{os.sep}", "").replace(f"{self.generated}{os.sep}", "")
 
     def explain_report(self, report: str) -> str:

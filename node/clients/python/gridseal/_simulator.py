@@ -67,7 +67,8 @@ def run(command: str, scenario: Prepared, options: list[str], temporary: Path) -
         raise StudyError(f"{PROGRAM} ended with status {process.returncode} and no result")
 
     if last_line:
-        raise StudyError(scenario.explain(json.loads(last_line).get("error", progress)))
+        refusal = json.loads(last_line)
+        raise StudyError(scenario.explain(refusal.get("error", progress), refusal.get("places")))
     # An invalid option ends the program before it knows of `--json-errors`, and before any progress.
     raise StudyError(progress.removeprefix("error: ").partition("\n\n")[0].strip())
 

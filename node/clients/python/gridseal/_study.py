@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import shutil
 import tempfile
 import tomllib
@@ -148,7 +147,7 @@ class Study:
                 yield self._supplied.write(Path(folder))
             except StudyError as error:
                 if not self._has_lines:
-                    message = re.sub(r"^line \d+: ", "", str(error)).replace(folder + os.sep, "")
+                    message = str(error).removeprefix(error._place).replace(folder + os.sep, "")
                     error.args = (self._supplied.explain(message),)
                 raise
 

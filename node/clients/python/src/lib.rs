@@ -21,7 +21,15 @@ pyo3::import_exception!(gridseal._errors, StudyError);
 const MEMBER_QUARTERS_IN_MEMORY: u64 = 10_000_000;
 
 fn raised(error: Error) -> PyErr {
-    StudyError::new_err(error.to_string())
+    let exception = StudyError::new_err(error.to_string());
+    let Error::Community(error) = error else {
+        return exception;
+    };
+
+    match Python::try_attach(|py| exception.value(py).setattr("_place", error.place())) {
+        Some(Err(failure)) => failure,
+        _ => exception,
+    }
 }
 
 fn currency(millionths: i64) -> f64 {

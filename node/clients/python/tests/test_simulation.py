@@ -204,7 +204,7 @@ def test_a_studys_relative_layout_is_found(tmp_path: Path) -> None:
         (market(nodes=0), {}, "^`nodes` is 0; expected 1 to 9$"),
         (market(), {"variant": "other"}, '^unknown variant "other"'),
         (market(community=clouds(trades=lambda _quarter: [])), {}, "Python mechanism"),
-        (market(community=clouds(sharing={"key": "best"})), {}, "^[^/]*best"),
+        (market(community=clouds(sharing={"key": "best"})), {}, "^(?!SCENARIO|line )[^/]*best"),
         (market(program=[{"command": ["no-such-program"]}]), {}, "no-such-program"),
         (clouds(), {}, "^the scenario is a Study"),
     ],

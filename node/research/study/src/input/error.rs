@@ -43,6 +43,23 @@ impl CommunityError {
         }
     }
 
+    /// The community file, which is empty for a text that has none.
+    pub fn file(&self) -> &Path {
+        &self.file
+    }
+
+    /// The start of its text, with as much of the file and the line as is known: `street.toml: line 7: `.
+    pub fn place(&self) -> String {
+        let mut place = String::new();
+        if !self.file.as_os_str().is_empty() {
+            place += &format!("{}: ", self.file.display());
+        }
+        if let Some(line) = self.line {
+            place += &format!("line {line}: ");
+        }
+        place
+    }
+
     /// Whether the offending text occurs in `text`.
     pub(crate) fn is_about(&self, text: &str) -> bool {
         self.find_word(text).is_some()
@@ -152,12 +169,6 @@ fn line_at(text: &str, index: usize) -> usize {
 
 impl fmt::Display for CommunityError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if !self.file.as_os_str().is_empty() {
-            write!(f, "{}: ", self.file.display())?;
-        }
-        if let Some(line) = self.line {
-            write!(f, "line {line}: ")?;
-        }
-        f.write_str(&self.message)
+        write!(f, "{}{}", self.place(), self.message)
     }
 }
