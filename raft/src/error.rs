@@ -32,6 +32,8 @@ pub enum FatalErrorKind {
     /// A write, sync or read failed, the disk is full, or its data is damaged or belongs to another node or
     /// cluster.
     Disk,
+    /// The leader's log contradicts an entry that this node has committed.
+    Fork,
     /// The state machine could not be restored from a snapshot.
     Machine,
     /// openraft stopped by itself: a broken invariant or a panic.
@@ -41,7 +43,7 @@ pub enum FatalErrorKind {
 impl fmt::Display for FatalErrorKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            FatalErrorKind::Disk => "disk",
+            FatalErrorKind::Disk | FatalErrorKind::Fork => "disk",
             FatalErrorKind::Machine => "machine",
             FatalErrorKind::Core => "core",
         })

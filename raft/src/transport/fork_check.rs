@@ -5,10 +5,10 @@
 //! so the node stops instead, with its history intact.
 
 use std::cmp::Ordering;
-use std::io;
 
 use openraft::raft::AppendEntriesRequest;
 
+use crate::error::{FatalError, FatalErrorKind};
 use crate::fatal::FatalReporter;
 use crate::log_store::LogStore;
 use crate::types::{LogId, TypeConfig};
@@ -45,7 +45,10 @@ pub(super) fn check(
         request.vote.leader_id.node_id,
         id.index()
     );
-    faults.disk(&io::Error::new(io::ErrorKind::InvalidData, message));
+    faults.report(FatalError {
+        kind: FatalErrorKind::Fork,
+        message,
+    });
     false
 }
 

@@ -410,7 +410,7 @@ fn client_program(scenario: &Scenario, shared: &Rc<Shared>, setup: &ClusterSetup
 
     Rc::new(move |machine: Machine| {
         let (scenario, shared) = client_state.clone();
-        Box::pin(async move { clients::run(&scenario, &shared, cluster_id, machine).await })
+        Box::pin(async move { Ok(clients::run(&scenario, &shared, cluster_id, machine).await?) })
     })
 }
 

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Wake, Waker};
 use std::time::Duration;
 
+use causes::Message;
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
 use tokio::runtime::{Builder, RngSeed, Runtime, RuntimeMetrics};
@@ -28,7 +29,7 @@ pub(super) enum Turn {
     /// Tasks ran until all of them were waiting.
     Worked,
     /// The main task returned or panicked.
-    Exited(Result<(), String>),
+    Exited(Result<(), Message>),
     Livelocked,
 }
 
@@ -47,7 +48,7 @@ pub(super) struct Executor {
 }
 
 struct Tasks {
-    main: JoinHandle<Result<(), String>>,
+    main: JoinHandle<Result<(), Message>>,
     local: LocalSet,
     /// Set when a task of `local` is ready.
     local_flag: Arc<WakeFlag>,
@@ -58,7 +59,7 @@ impl Executor {
     /// Creates an executor whose main task is first polled in the next turn.
     pub(super) fn new(
         seed: u64,
-        main: impl FnOnce() -> LocalBoxFuture<'static, Result<(), String>>,
+        main: impl FnOnce() -> LocalBoxFuture<'static, Result<(), Message>>,
     ) -> io::Result<Self> {
         let runtime = Builder::new_current_thread()
             .enable_time()
@@ -126,7 +127,7 @@ impl Tasks {
                 let _ = self.local.poll_unpin(&mut Context::from_waker(&waker));
                 if self.main.is_finished() {
                     let joined = (&mut self.main).await;
-                    return Turn::Exited(joined.unwrap_or_else(|error| Err(error.to_string())));
+                    return Turn::Exited(joined.unwrap_or_else(|error| Err(error.to_string().into())));
                 }
             }
             tokio::task::yield_now().await;

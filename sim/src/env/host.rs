@@ -9,6 +9,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::Message;
 use futures::future::LocalBoxFuture;
 use tokio::sync::watch;
 
@@ -49,7 +50,7 @@ pub(crate) struct Machine {
 }
 
 /// The program that a machine runs. An error gives the reason why it exited on its own.
-pub(crate) type Program = Rc<dyn Fn(Machine) -> LocalBoxFuture<'static, Result<(), String>>>;
+pub(crate) type Program = Rc<dyn Fn(Machine) -> LocalBoxFuture<'static, Result<(), Message>>>;
 
 /// A simulated machine.
 pub(crate) struct Host {
@@ -78,7 +79,7 @@ pub(crate) struct Host {
 enum State {
     Off,
     Running(Box<Process>),
-    Exited(Result<(), String>),
+    Exited(Result<(), Message>),
 }
 
 struct Process {
@@ -205,7 +206,7 @@ impl Host {
     }
 
     /// The result of the process, if it exited on its own.
-    pub(crate) fn exited(&self) -> Option<&Result<(), String>> {
+    pub(crate) fn exited(&self) -> Option<&Result<(), Message>> {
         match &self.state {
             State::Exited(reason) => Some(reason),
             State::Off | State::Running(_) => None,
@@ -280,14 +281,16 @@ impl Host {
             Turn::Exited(result) => Some(result),
             Turn::Livelocked => Some(Err(format!(
                 "{SPINS}: {MAX_POLLS_PER_TURN} task polls in {TICK:?}"
-            ))),
+            )
+            .into())),
         };
         self.worked_ms = Some(now_ms);
         (self.syncs, _) = self.disk.work();
         if let Some(result) = exit {
             let stop_requested = *process.stop.borrow();
             self.livelocked = livelocked;
-            trace::record(format_args!("process exits: {result:?}"));
+            let outcome = result.as_ref().map_err(|reason| &reason.text);
+            trace::record(format_args!("process exits: {outcome:?}"));
             timeline::note(match &result {
                 Ok(()) if stop_requested => EventKind::Down,
                 Ok(()) => EventKind::Stopped(String::new()),

@@ -13,6 +13,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::Message;
 use checkers::Checker;
 use checkers::Violation;
 use checkers::consensus::agreement::StateDigests;
@@ -571,7 +572,7 @@ impl Sampler<'_> {
 }
 
 /// A node's process: starts the production node and samples its state until it stops.
-async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
+async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), Message> {
     let id = machine.id;
     let mut config = setup.config(id);
     let view = setup.view;
@@ -596,7 +597,9 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
         clock: Arc::new(machine.clock),
         entropy: machine.entropy,
     };
-    let node = start(options, config, seams).await.map_err(|e| e.to_string())?;
+    let node = start(options, config, seams)
+        .await
+        .map_err(|error| error.message())?;
     let backend = node.backend().clone();
     let process = Process {
         boot: machine.boot,
@@ -637,7 +640,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
         never = sample => return never,
         _ = stop.wait_for(|stop| *stop) => {}
     }
-    node.shutdown().await.map_err(|fault| fault.to_string())
+    node.shutdown().await
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ use checkers::Checker;
 use checkers::Violation;
 use checkers::evidence::Evidence;
 use checkers::wording::{counted, list, or_none};
+use futures::TryFutureExt as _;
 use parking_lot::Mutex;
 use raft::{
     Capture, Committed, Config, Disk, Network, NoService, Payload, PeerAddr, Replica, RestoreError, Role,
@@ -507,7 +508,7 @@ pub fn run(case: &RunSpec) -> std::io::Result<Report> {
     let oracle: Shared = Arc::default();
     let program: Program = {
         let oracle = Arc::clone(&oracle);
-        Rc::new(move |machine| Box::pin(node(machine, nodes, seed, Arc::clone(&oracle))))
+        Rc::new(move |machine| Box::pin(node(machine, nodes, seed, Arc::clone(&oracle)).err_into()))
     };
     let plan = if lying_disks {
         Plan::blackout(nodes, duration_ms / 2, duration_ms)

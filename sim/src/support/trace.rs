@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 use std::fmt::{self, Write as _};
 use std::io::Write as _;
 
+use causes::MENTIONS_FIELD;
 use sha256::Sha256;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Subscriber};
@@ -246,6 +247,8 @@ impl Visit for Fields<'_> {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         let _ = match field.name() {
             "message" => write!(self.0, " {value:?}"),
+            // The message has these commands too.
+            MENTIONS_FIELD => Ok(()),
             name => write!(self.0, " {name}={value:?}"),
         };
     }
@@ -269,6 +272,18 @@ mod tests {
         assert_eq!(sample("two").digest, sample("two").digest);
         assert_ne!(sample("two").digest, sample("too").digest);
         assert_eq!(sample("two").recent, ["   1.234 n2 one", "   1.235 world two"]);
+    }
+
+    #[test]
+    fn the_commands_beside_a_log_line_are_no_part_of_the_trace() {
+        use tracing_subscriber::layer::SubscriberExt as _;
+
+        begin(None);
+        enter(0, Origin::Node(1));
+        tracing::subscriber::with_default(tracing_subscriber::registry().with(Layer), || {
+            tracing::warn!(target: "node", peer = 2, mentions = "[[\"seal\"]]", "held");
+        });
+        assert_eq!(end().unwrap().recent, ["   0.000 n1 WARN node: held peer=2"]);
     }
 
     #[test]

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use causes::Message;
 use parking_lot::Mutex;
 use tracing::field::Field;
 use tracing::{Event, Level, Subscriber};
@@ -68,29 +69,28 @@ pub(crate) fn without_advice(message: &str) -> &str {
 }
 
 /// Shortens the reason for a node's exit to its first sentence, if the rest advises a command.
-pub(crate) fn without_commands(reason: &str) -> &str {
-    let Some((before_command, _)) = reason.split_once("`gridseal ") else {
+pub(crate) fn without_commands(reason: &Message) -> &str {
+    if reason.mentions.is_empty() {
         return reason;
-    };
+    }
 
-    let ends = [". ", "; "]
-        .into_iter()
-        .filter_map(|mark| before_command.find(mark));
+    let ends = [". ", "; "].into_iter().filter_map(|mark| reason.find(mark));
     &reason[..ends.min().unwrap_or(reason.len())]
 }
 
 #[cfg(test)]
 mod tests {
+    use causes::{Command, message};
+
     use super::*;
 
     #[test]
     fn an_exit_keeps_its_whole_reason_unless_that_advises_a_command() {
-        let fault = "disk fault: a sync failed; the log is intact";
-        assert_eq!(without_commands(fault), fault);
-        assert_eq!(
-            without_commands("n3: its data is lost. Put it back, or run `gridseal recover`"),
-            "n3: its data is lost"
-        );
+        let fault = Message::from("disk fault: a sync failed; the file is `gridseal recover`");
+        assert_eq!(without_commands(&fault), fault.text);
+
+        let loss = message!("n3: its data is lost. Put it back, or run `{recover}`"; recover = Command::new("recover"));
+        assert_eq!(without_commands(&loss), "n3: its data is lost");
     }
 
     #[test]

@@ -9,6 +9,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use causes::Message;
 use ed25519_dalek::SigningKey;
 use ledger::checkpoint::RULES as CHECKPOINT_RULES;
 use ledger::state::ledger::CheckedEpochs;
@@ -86,7 +87,7 @@ pub(crate) struct Machine {
     /// The digest of the genesis that this node was started with.
     pub(crate) cluster: Digest,
     /// Set once the log turns out to be another cluster's.
-    pub(crate) foreign: watch::Sender<Option<String>>,
+    pub(crate) foreign: watch::Sender<Option<Message>>,
     /// The nodes that signed a header different from this node's, by block index.
     pub(crate) contradicted: BTreeMap<u64, BTreeSet<NodeId>>,
     pub(crate) peer_keys: PeerKeys,
@@ -342,7 +343,7 @@ impl Machine {
             self.cluster
         );
         tracing::error!(message);
-        self.foreign.send_replace(Some(message));
+        self.foreign.send_replace(Some(message.into()));
     }
 
     /// Checks for a quorum that signed a different header or a block unknown here, which means that this
@@ -627,6 +628,7 @@ mod tests {
     use ledger::checkpoint::{Anchor, Certificate};
     use ledger::log::block::{Attestation, Header};
     use ledger::{Action, Genesis, PublicKey, Timestamp};
+    use phrases::{Says as _, phrase};
     use raft::FileDisk;
 
     use super::*;
@@ -759,7 +761,9 @@ mod tests {
         let preparing = machine.prepare(&[newer]).expect("it has something to say");
         let error = futures::executor::block_on(preparing).expect_err("it stops");
         assert!(
-            error.to_string().starts_with("entry 7 of the log has version 31"),
+            error
+                .to_string()
+                .says_first(phrase!("entry 7 of the log has version 31")),
             "{error}"
         );
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use admin::cluster_file::openness;
 use admin::{cards, local_nodes, ownership};
-use causes::{Failure, complete, printed};
+use causes::{Failure, printed};
 use clap::Args;
 use config::identity::{
     Identity, gateway_key_path, has_permit, host_certificate, load_lineage, load_time_zone, node_dir,
@@ -19,6 +19,7 @@ use config::{Cluster, HttpsFiles, Member};
 use host::fd_reserve::{ReservingNetwork, raise_descriptors};
 use host::file_monitor::{MemberMonitor, Watched};
 use host::host_monitor::HostMonitor;
+use host::log_format::{JsonLine, TextFields};
 use host::log_queue::LogQueue;
 use host::owners::Owners;
 use host::startup::{is_unused, start};
@@ -27,13 +28,14 @@ use raft::{BoxFuture, FileDisk};
 use server::base::seams::{Seams, SystemClock, SystemEntropy};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
-use server::start::{Home, NodeConfig, NodeOptions, commands_of_stop};
+use server::start::{Home, NodeConfig, NodeOptions};
 use tokio::io::AsyncReadExt as _;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use self::encryption_flags::EncryptionFlags;
 use self::join_options::Join;
 use super::ClusterPaths;
+use super::printed_commands::Plain;
 use super::support::cluster_paths;
 use super::support::founding_permit::Founding;
 
@@ -138,9 +140,9 @@ impl Node {
             .log_internal_errors(false)
             .with_ansi(false);
         let installed = if self.log_json {
-            lines.json().try_init()
+            lines.json().map_event_format(JsonLine).try_init()
         } else {
-            lines.try_init()
+            lines.fmt_fields(TextFields).try_init()
         };
         installed.map_err(|error| Failure::Broken(format!("can't set up logging: {error}")))
     }
@@ -161,24 +163,27 @@ impl Node {
         let hangup = install_handler(SignalKind::hangup())?;
         let monitor = self.host_monitor(&settings, log, hangup);
 
-        let id = self.id;
         let disk = self.disk_directory();
         let node = start(settings.options, settings.config, seams, &disk).await?;
         if let Some(channel) = parent.channel {
             node.backend().enable_fault_injection(channel);
         }
 
+        // Errors go to the log from here on, such as that of a cluster file which was edited.
+        let plain = Plain::begin();
         let stopped = tokio::select! {
             _ = interrupt.recv() => None,
             _ = terminate.recv() => None,
             () = parent.ended => None,
             never = monitor.run(node.backend()) => match never {},
             why = node.stopped() => Some(why),
-            why = disk_location::lost(&disk) => Some(why),
+            why = disk_location::lost(&disk) => Some(why.into()),
         };
         let closed = node.shutdown().await;
-        match stopped.or(closed.err().map(|fault| fault.to_string())) {
-            Some(why) => Err(Failure::Broken(complete(&why, &commands_of_stop(id)))),
+        drop(plain);
+
+        match stopped.or(closed.err()) {
+            Some(why) => Err(Failure::Broken(why.printed())),
             None => Ok(()),
         }
     }

@@ -20,5 +20,5 @@ mod report;
 pub use accepted::{Accepted, UnknownName};
 pub use command::{Caller, Command, printed, set_caller};
 pub use failure::{Failure, at};
-pub use message::{Mentions, Message, complete};
+pub use message::{MENTIONS_FIELD, Mentions, Message, complete};
 pub use report::{Cause, Remedy, Report};

@@ -15,6 +15,9 @@ macro_rules! message {
     }};
 }
 
+/// The field of a log line that has its [commands](Message::logged_mentions). Only the JSON log shows it.
+pub const MENTIONS_FIELD: &str = "mentions";
+
 /// It displays as its text, which is the same in every process, so it can be logged, stored and sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Message {
@@ -39,6 +42,14 @@ impl Message {
     /// The text for the terminal, with each command [as it can be pasted](Command::printed).
     pub fn printed(&self) -> String {
         complete(&self.text, &self.mentions)
+    }
+
+    /// The value of a log line's [`MENTIONS_FIELD`]: the commands as JSON, if there are any.
+    pub fn logged_mentions(&self) -> Option<String> {
+        if self.mentions.is_empty() {
+            return None;
+        }
+        serde_json::to_string(&self.mentions).ok()
     }
 
     /// The two fields of a response that has an optional message.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use admin::cluster_file::openness;
 use admin::member_files::{MemberFiles, all_addresses};
 use admin::plain_text;
-use causes::{Failure, at, printed};
+use causes::{Command, Failure, at, message, printed};
 use config::https::HttpsIdentity;
 use config::identity::host_certificate::{HostCertificate, generated_files, https_files};
 use config::identity::{
@@ -95,12 +95,14 @@ fn warn_of_other_host(member: &Member, data: &Path) {
     let directory = node_dir(data, member.id);
     let key = https_files(&directory).key;
     if key.exists() && HostCertificate::load(&directory, &member.api) == Ok(None) {
-        tracing::warn!(
-            "{} is for another host than {}, so clients will refuse this node. Run `gridseal keys certificates` on the admin's \
+        let warning = message!(
+            "{} is for another host than {}, so clients will refuse this node. Run `{certificates}` on the admin's \
              machine, and copy the files that it names",
             key.display(),
-            member.api
+            member.api;
+            certificates = Command::new("keys certificates")
         );
+        tracing::warn!(mentions = warning.logged_mentions(), "{warning}");
     }
 }
 

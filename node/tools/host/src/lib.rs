@@ -12,6 +12,7 @@ pub mod file_monitor;
 pub mod host_monitor;
 pub mod listen;
 pub mod log_filter;
+pub mod log_format;
 pub mod log_queue;
 pub mod owners;
 mod resources;

@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use causes::{Failure, complete, printed};
+use causes::{Failure, printed};
 use formatting::shell_word as quoted;
 use server::base::seams::Seams;
 use server::cluster::restored;
-use server::start::{NodeConfig, NodeOptions, StartError, commands_of_stop};
+use server::start::{NodeConfig, NodeOptions, StartError};
 
 use crate::disk_location;
 
@@ -25,10 +25,9 @@ pub async fn start(
             .map_err(unusable)?;
     }
 
-    let id = config.id;
     let node = server::start::start(options, config, seams)
         .await
-        .map_err(|error| not_started(&error, id, disk))?;
+        .map_err(|error| not_started(&error, disk))?;
     disk_location::stamp(disk).map_err(unusable)?;
     Ok(node)
 }
@@ -41,8 +40,8 @@ pub fn is_unused(disk: &Path) -> bool {
 
 /// Converts a startup error. Those that the user can fix, such as wrong settings or a port in use, become
 /// usage errors.
-fn not_started(error: &StartError, node: u64, directory: &Path) -> Failure {
-    let why = complete(&error.to_string(), &commands_of_stop(node));
+fn not_started(error: &StartError, directory: &Path) -> Failure {
+    let why = error.message().printed();
     match error {
         StartError::Raft(raft::StartError::Locked(_)) => Failure::Usage(format!(
             "{}: another process runs this node; stop it first, or use another directory with --data DIR",

@@ -71,7 +71,7 @@ impl Relay {
                 let running =
                     Vec::from_iter(relays.iter().map(|relay| relay.run(&machine, recorder.clone())));
                 futures::future::join_all(running).await;
-                Ok::<(), String>(())
+                Ok(())
             })
         })
     }

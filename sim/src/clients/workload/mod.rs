@@ -41,6 +41,7 @@ use std::time::Duration;
 
 use checkers::history::History;
 use checkers::history::services::Services;
+use futures::TryFutureExt as _;
 use parking_lot::Mutex;
 
 use self::admin::Admin;
@@ -207,7 +208,7 @@ pub(crate) fn program(
         );
         workload.services = Arc::clone(&services);
         workload.rest = rest.clone();
-        Box::pin(run_phases(workload))
+        Box::pin(run_phases(workload).err_into())
     })
 }
 

@@ -318,7 +318,7 @@ impl World {
     pub(crate) fn clients_failed(&self) -> Option<String> {
         match self.clients.as_ref()?.exited()? {
             Ok(()) => None,
-            Err(why) => Some(why.clone()),
+            Err(why) => Some(why.text.clone()),
         }
     }
 
@@ -399,17 +399,18 @@ impl World {
         let Some(result) = host.exited() else {
             return Ok(());
         };
+        let why = result
+            .clone()
+            .err()
+            .unwrap_or_else(|| "exited without an error".into());
         let stop = Stop {
             at_ms: now,
             node,
-            why: result
-                .clone()
-                .err()
-                .unwrap_or_else(|| "exited without an error".into()),
+            why: why.text.clone(),
             disk_fault: host.disk().fault_was_hit(),
             livelocked: host.livelocked,
         };
-        self.record(format!("n{node} exits: {}", without_commands(&stop.why)));
+        self.record(format!("n{node} exits: {}", without_commands(&why)));
         self.stops.push(stop);
         // Restart the process after a delay, as a service manager would.
         let pause = self.fault_rng.within(500..=3_000);

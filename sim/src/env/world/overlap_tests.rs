@@ -221,7 +221,7 @@ impl Stage {
         let world = World::new(Setup {
             seed: 1,
             nodes: NODES,
-            node: Rc::new(|_| Box::pin(std::future::pending::<Result<(), String>>())),
+            node: Rc::new(|_| Box::pin(std::future::pending())),
             clients: None,
             leader: Rc::new(move || Some(current.get())),
             leader_of_change: Rc::new(|| None),

@@ -131,7 +131,9 @@ fn a_leader_returns_when_the_last_of_its_overlapping_faults_ends() {
 }
 
 /// Node 1 sleeps for 130 ms in a spawned task, connects to node 2 and exits. The others listen.
-fn dials_after_a_timer(machine: Machine) -> futures::future::LocalBoxFuture<'static, Result<(), String>> {
+fn dials_after_a_timer(
+    machine: Machine,
+) -> futures::future::LocalBoxFuture<'static, Result<(), causes::Message>> {
     Box::pin(async move {
         if machine.id != 1 {
             let _listener = machine.network.listen("0.0.0.0:1").await;
@@ -140,7 +142,7 @@ fn dials_after_a_timer(machine: Machine) -> futures::future::LocalBoxFuture<'sta
         let timer = tokio::spawn(tokio::time::sleep(Duration::from_millis(130)));
         timer.await.map_err(|e| e.to_string())?;
         let stream = machine.network.dial(&format!("{}:1", ip(2))).await;
-        stream.map(drop).map_err(|e| e.to_string())
+        stream.map(drop).map_err(|e| e.to_string().into())
     })
 }
 

@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use checkers::Checker;
 use checkers::Violation;
+use futures::TryFutureExt as _;
 use serde_json::json;
 
 use self::operator::Operator;
@@ -95,7 +96,7 @@ pub(crate) fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result
         nodes,
         node: Rc::new(move |machine| Box::pin(site::node(Rc::clone(&for_nodes), machine))),
         clients: Some(Rc::new(move |machine| {
-            Box::pin(operator_and_client(Rc::clone(&for_clients), rough, machine))
+            Box::pin(operator_and_client(Rc::clone(&for_clients), rough, machine).err_into())
         })),
         leader: Rc::new(move || for_leader.borrow().leader()),
         leader_of_change: Rc::new(|| None),

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::Message;
 use checkers::Checker;
 use ledger::log::generation::Lineage;
 use ledger::query::certificate;
@@ -119,7 +120,7 @@ impl Site {
 }
 
 /// A node's process.
-pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), String> {
+pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Message> {
     let id = machine.id;
     site.borrow_mut().backends.remove(&id);
     if site.borrow().kept_down.contains(&id) {
@@ -154,7 +155,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
     };
     let node = start(options, config, seams)
         .await
-        .map_err(|error| error.to_string())?;
+        .map_err(|error| error.message())?;
     site.borrow_mut().backends.insert(id, node.backend().clone());
 
     tokio::select! {
@@ -163,7 +164,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
             site.borrow_mut().superseded += u64::from(node.backend().health().is_superseded());
             Err(why)
         }
-        never = collect(&site, node.backend()) => never,
+        never = collect(&site, node.backend()) => never.map_err(Message::from),
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use bytes::Bytes;
+use causes::Command;
 use futures::future::join_all;
 use ledger::checkpoint::Anchor;
 use ledger::{Digest, Epoch, Ledger, NodeId};
@@ -67,6 +68,11 @@ struct Accepted {
     snapshot: Snapshot,
 }
 
+/// The command that [`Verifier::open`] advises for a snapshot that it refuses.
+pub(crate) fn replacement() -> Command {
+    Command::new("member")
+}
+
 impl Verifier {
     pub(crate) fn new(
         local: Arc<Local>,
@@ -93,7 +99,10 @@ impl Verifier {
         let snapshot = match accepted {
             Some(accepted) => accepted.snapshot,
             None => decode_and_check(&self.local.anchor, body, position).map_err(|why| {
-                format!("{why}. Replace this node with `gridseal member`, or recover the cluster")
+                format!(
+                    "{why}. Replace this node with `{}`, or recover the cluster",
+                    replacement()
+                )
             })?,
         };
 

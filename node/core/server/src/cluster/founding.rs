@@ -47,14 +47,6 @@ pub(crate) fn lost_disk_remedy(node: NodeId) -> Message {
     )
 }
 
-/// The commands that the reason for a node's stop or failed start may have. That reason is plain text, because
-/// `raft` gives some, and knows nothing of commands.
-pub fn commands_of_stop(node: NodeId) -> Vec<Command> {
-    lost_disk_remedy(node)
-        .mentioning(&Command::new("member"))
-        .mentions
-}
-
 fn no_permit(node: NodeId) -> Message {
     message!(
         "node {node} has no data and no permit to found the cluster, so it waits for the other nodes' leader. If the cluster has run \
@@ -143,7 +135,7 @@ pub(crate) struct FoundingGuard {
 
 impl FoundingGuard {
     /// Returns the reason why the node must stop, or `None` once the replica has stopped.
-    pub(crate) async fn run(self) -> Option<String> {
+    pub(crate) async fn run(self) -> Option<Message> {
         let mut rejections = self.replica.rejections();
         let mut status = self.replica.watch_status();
         let mut founders = self.founders.as_ref().filter(|_| self.is_new);
@@ -160,14 +152,14 @@ impl FoundingGuard {
         loop {
             let current = rejections.borrow_and_update().clone();
             if let Some(reason) = self.judge(&current).await {
-                tracing::error!("{reason}");
+                tracing::error!(mentions = reason.logged_mentions(), "{reason}");
                 return Some(reason);
             }
             if let Some(founders) = founders.take() {
                 match self.replica.initialize(founders.clone()).await {
                     Ok(()) => {}
                     Err(raft::ChangeError::Stopped) => return None,
-                    Err(error) => return Some(format!("can't form the group: {error}")),
+                    Err(error) => return Some(format!("can't form the group: {error}").into()),
                 }
             }
             if awaits_entry && self.replica.status().last_log.is_some() {
@@ -220,7 +212,7 @@ impl FoundingGuard {
     }
 
     /// Returns the reason why the node must stop, if these rejections require it.
-    async fn judge(&self, rejections: &BTreeMap<NodeId, Rejection>) -> Option<String> {
+    async fn judge(&self, rejections: &BTreeMap<NodeId, Rejection>) -> Option<Message> {
         let me = self.replica.status().id;
         let mut notice = None;
         for (peer, rejection) in rejections {
@@ -229,10 +221,11 @@ impl FoundingGuard {
                 continue;
             }
             let Rejection::LostDisk { known } = rejection else {
-                return Some(format!(
+                return Some(message!(
                     "the cluster was recovered: node {peer} is in a later generation than this node's data. To rejoin as node {me}, \
-                     copy generation.json from the machine that ran `gridseal recover` into the data directory, and move \
-                     node-{me}/disk away"
+                     copy generation.json from the machine that ran `{recover}` into the data directory, and move \
+                     node-{me}/disk away";
+                    recover = Command::new("recover")
                 ));
             };
             let reason = message!(
@@ -245,7 +238,7 @@ impl FoundingGuard {
                 if let Some(record) = &self.record {
                     record.write(*known).await;
                 }
-                return Some(reason.text);
+                return Some(reason);
             }
             notice = Some(reason);
         }

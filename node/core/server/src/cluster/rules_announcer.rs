@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use causes::{Command, message};
 use ledger::state::rules_version::NEWEST;
 use ledger::{Action, PublicKey};
 
@@ -41,9 +42,11 @@ pub(crate) async fn run(gateway: Gateway) {
             }
             Next::Wait => {}
             Next::Notify => {
-                tracing::info!(
-                    "all nodes know rules {NEWEST}; an admin adopts them: gridseal rules adopt {NEWEST}"
+                let line = message!(
+                    "all nodes know rules {NEWEST}; an admin adopts them: {adopt}";
+                    adopt = Command::new("rules adopt").operand(NEWEST)
                 );
+                tracing::info!(mentions = line.logged_mentions(), "{line}");
                 return;
             }
             Next::Done => return,

@@ -22,7 +22,7 @@ impl Notices {
         match notice {
             Some(notice) if notices.get(topic) == Some(&notice) => {}
             Some(notice) => {
-                tracing::warn!("{notice}");
+                tracing::warn!(mentions = notice.logged_mentions(), "{notice}");
                 notices.insert(topic, notice);
             }
             None => drop(notices.remove(topic)),

@@ -2,8 +2,11 @@
 
 use std::io;
 
+use causes::{Command, Message};
 use ledger::NodeId;
+use raft::{FatalError, FatalErrorKind};
 
+use crate::checkpoint::verifier;
 use crate::cluster::founding::lost_disk_remedy;
 
 /// An error starting a node.
@@ -63,4 +66,53 @@ pub enum StartError {
         /// The underlying error.
         source: io::Error,
     },
+}
+
+impl StartError {
+    /// Its text, with the commands that it mentions.
+    pub fn message(&self) -> Message {
+        match self {
+            StartError::Raft(raft::StartError::Fault(fault)) => reason_of(fault),
+            StartError::LostDisk(node) => {
+                Message::from(self.to_string()).mentioning(&lost_disk_remedy(*node))
+            }
+            _ => self.to_string().into(),
+        }
+    }
+}
+
+/// A fault's text with its command. `raft` knows nothing of commands, so the fault's kind decides.
+pub(super) fn reason_of(fault: &FatalError) -> Message {
+    let reason = Message::from(fault.to_string());
+    match fault.kind {
+        FatalErrorKind::Fork => reason.mentioning(&Command::new("recover")),
+        FatalErrorKind::Machine => reason.mentioning(&verifier::replacement()),
+        FatalErrorKind::Disk | FatalErrorKind::Core => reason,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn commands(error: &StartError) -> Vec<String> {
+        let mentions = error.message().mentions;
+        Vec::from_iter(mentions.iter().map(|command| command.arguments().join(" ")))
+    }
+
+    #[test]
+    fn a_failed_start_lists_only_the_commands_that_it_advises() {
+        let fault = |kind| {
+            let message = String::new();
+            StartError::Raft(FatalError { kind, message }.into())
+        };
+
+        assert_eq!(
+            commands(&StartError::LostDisk(3)),
+            ["member remove --id 3", "member add", "recover"]
+        );
+        assert_eq!(commands(&fault(FatalErrorKind::Fork)), ["recover"]);
+        assert_eq!(commands(&fault(FatalErrorKind::Machine)), ["member"]);
+        assert_eq!(commands(&fault(FatalErrorKind::Disk)), [""; 0]);
+    }
 }

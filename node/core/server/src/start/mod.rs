@@ -19,6 +19,7 @@ mod state;
 use std::sync::Arc;
 use std::time::Duration;
 
+use causes::Message;
 use config::Cluster;
 use ed25519_dalek::SigningKey;
 use futures::future::LocalBoxFuture;
@@ -30,11 +31,11 @@ use tokio::task::JoinHandle;
 
 pub use self::encryption::Encryption;
 pub use self::error::StartError;
+use self::error::reason_of;
 use self::setup::Setup;
 use self::state::SharedState;
 use crate::base::seal_events::SealObserver;
 use crate::base::seams::{LocalUsers, Seams};
-pub use crate::cluster::founding::commands_of_stop;
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::node_backend::NodeBackend;
 use crate::runtime::supervisor::Supervisor;
@@ -96,7 +97,7 @@ pub struct Node {
     supervisor: Supervisor,
     http: JoinHandle<()>,
     /// Set to the reason if the node's data doesn't belong to this cluster or generation.
-    foreign: watch::Receiver<Option<String>>,
+    foreign: watch::Receiver<Option<Message>>,
 }
 
 /// Starts a node. Must be called on a `LocalSet`, where some of its actors run.
@@ -174,12 +175,12 @@ impl Node {
 
     /// Waits until the node fails, and returns the reason: its disk failed or was lost, its log is another
     /// cluster's, or its generation was superseded.
-    pub async fn stopped(&self) -> String {
+    pub async fn stopped(&self) -> Message {
         let mut foreign_reason = self.foreign.clone();
         let fault = async {
             match fault_of(self.backend.gateway().replica()).await {
-                Some(fault) => fault.to_string(),
-                None => "the replica has stopped".to_owned(),
+                Some(fault) => reason_of(&fault),
+                None => "the replica has stopped".into(),
             }
         };
         let foreign = async {
@@ -201,10 +202,11 @@ impl Node {
     ///
     /// # Errors
     /// Returns the fatal error that stopped the replica, if any.
-    pub async fn shutdown(self) -> Result<(), raft::FatalError> {
+    pub async fn shutdown(self) -> Result<(), Message> {
         self.supervisor.stop();
         // Limit the wait for open requests: without a leader they would only run into their timeouts.
         let _ = tokio::time::timeout(SHUTDOWN_GRACE, self.http).await;
-        self.backend.gateway().replica().shutdown().await
+        let closed = self.backend.gateway().replica().shutdown().await;
+        closed.map_err(|fault| reason_of(&fault))
     }
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::sync::{Arc, OnceLock};
 
+use causes::Message;
 use ledger::Ledger;
 use ledger::checkpoint::Anchor;
 use ledger::state::ledger::CheckedEpochs;
@@ -56,7 +57,7 @@ pub(super) struct SharedState {
     /// The cluster's commit index at the node's start, once it is known.
     pub(super) ready_at: watch::Sender<Option<u64>>,
     /// Set to the reason if the node must stop because its data doesn't belong to this cluster or generation.
-    pub(super) foreign: watch::Sender<Option<String>>,
+    pub(super) foreign: watch::Sender<Option<Message>>,
 }
 
 impl SharedState {

@@ -18,6 +18,7 @@ use std::sync::Arc;
 
 use checkers::history::History;
 use checkers::history::services::Services;
+use futures::TryFutureExt as _;
 use futures::future::{join_all, try_join_all};
 use parking_lot::Mutex;
 
@@ -52,7 +53,7 @@ pub(crate) fn program(
             time: machine.time,
             network: Arc::new(machine.network),
         };
-        Box::pin(parties.run())
+        Box::pin(parties.run().err_into())
     })
 }
 
