@@ -4,6 +4,7 @@ use market::battery::{
     Battery, Error, MAX_BATTERY_WH, MAX_NET_WH, MAX_PRICE, PooledPrices, Prices, Trip, Violation,
     charge_on_arrival, community, own_bill, own_use,
 };
+use phrases::{Says as _, phrase};
 
 const M: i64 = 1_000_000;
 
@@ -81,11 +82,9 @@ fn impossible_trips_name_the_step() {
             reachable: 15
         }
     );
-    assert!(
-        error
-            .to_string()
-            .starts_with("step 7: the car needs 16 Wh to depart, but can have at most 15 Wh")
-    );
+    assert!(error.to_string().says_first(phrase!(
+        "step 7: the car needs 16 Wh to depart, but can have at most 15 Wh"
+    )));
     assert_eq!(
         car(&[trip(1, 4, 0, 0), trip(3, 5, 0, 0)]),
         Error::TripOrder { step: 3 }

@@ -68,6 +68,8 @@ fn with_plain_spaces(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, Says as _, phrase};
+
     use super::*;
 
     fn decoded(mut bytes: &[u8]) -> Result<String, String> {
@@ -109,8 +111,8 @@ mod tests {
             (&utf16("a = 1", u16::to_le_bytes), 1),
             (&utf16("a = 1", u16::to_be_bytes), 1),
         ] {
-            let message = format!("line {line} is not text in UTF-8: save the file as UTF-8");
-            assert_eq!(decoded(bytes), Err(message));
+            let message = phrase!("line {line} is not text in UTF-8: save the file as UTF-8", line);
+            assert_eq!(decoded(bytes).expect_err("no UTF-8"), Only(message));
         }
     }
 
@@ -122,10 +124,11 @@ mod tests {
 
     #[test]
     fn any_two_bytes_are_decoded_or_refused_with_a_remedy() {
+        let remedy = phrase!("save the file as UTF-8");
         for pair in 0..=u16::MAX {
             match decoded(&pair.to_le_bytes()) {
                 Ok(text) => assert!(!text.contains('\0')),
-                Err(error) => assert!(error.ends_with("save the file as UTF-8")),
+                Err(error) => assert!(error.says_last(remedy)),
             }
         }
     }

@@ -281,6 +281,8 @@ fn last_line(log: &Path) -> String {
 
 #[cfg(test)]
 mod tests {
+    use phrases::{Only, phrase};
+
     use super::*;
 
     #[test]
@@ -297,11 +299,16 @@ mod tests {
         fs::write(&log, "the last line\n").expect("write");
 
         for (wait_status, expected) in [
-            (4 << 8, "(exit code 4): the last line"),
-            (6, "(signal 6): the last line"),
-            (9, "(signal 9): it was killed, by a user or for lack of memory"),
-            (1, "(signal 1)"),
-            (0, "(exit code 0)"),
+            (4 << 8, Only(phrase!("(exit code 4): the last line"))),
+            (6, Only(phrase!("(signal 6): the last line"))),
+            (
+                9,
+                Only(phrase!(
+                    "(signal 9): it was killed, by a user or for lack of memory"
+                )),
+            ),
+            (1, Only(phrase!("(signal 1)"))),
+            (0, Only(phrase!("(exit code 0)"))),
         ] {
             assert_eq!(explain_exit(ExitStatus::from_raw(wait_status), &log), expected);
         }
@@ -319,11 +326,11 @@ mod tests {
         assert_eq!(last_line(&dir.path().join("log.old")), "second");
         assert_eq!(
             last_line(&dir.path().join("none")),
-            "its log is empty; the disk may be full"
+            Only(phrase!("its log is empty; the disk may be full"))
         );
         assert_eq!(
             last_line(&dir.path().join("gone/log")),
-            "its directory was deleted or moved"
+            Only(phrase!("its directory was deleted or moved"))
         );
         assert_eq!(fs::read_dir(dir.path()).expect("list").count(), 2);
     }
