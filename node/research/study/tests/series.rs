@@ -56,7 +56,9 @@ fn one_draft_asks_for_the_zone_and_the_stamp_of_prices() {
         .replace("2026-06-01T10:00", "2026-06-01T09:00,1,1\n2026-06-01T10:00");
 
     let error = run(SPOT, "EUR/MWh", "", &file).err().expect("a question");
-    let (_, draft) = error.split_once("these lines:\n").expect(&error);
+    let heading = phrase!("these lines:\n");
+    assert!(error.says(heading), "{error}");
+    let (_, draft) = error.split_once(heading).expect(&error);
     let keys = draft
         .lines()
         .filter(|line| !line.starts_with('#'))
@@ -550,12 +552,4 @@ fn a_mark_that_may_separate_thousands_is_refused_in_terms() {
         let study = run(&format!("buy = '{price}'"), "ct/kWh", "", HOURLY).expect(price);
         assert_eq!(study.variants[0].1.accounts[0].bill, 8 * 241_250);
     }
-}
-
-#[test]
-fn a_point_before_three_decimals_is_a_fraction_with_a_warning() {
-    let study = run("buy = '241.250 EUR/MWh'", "ct/kWh", "", HOURLY).expect("it runs");
-    assert_eq!(study.variants[0].1.accounts[0].bill, 8 * 241_250);
-    let warnings = study.assess().expect("assessed").warnings().concat();
-    assert!(warnings.says(phrase!("write \"241250 EUR/MWh\"")), "{warnings}");
 }

@@ -20,7 +20,7 @@ mod metering;
 pub(crate) mod observation;
 pub(crate) mod outcome;
 mod pool;
-mod price_units;
+pub(crate) mod price_units;
 mod quarter;
 pub(crate) mod saved_trades;
 mod sharing;
@@ -95,7 +95,7 @@ impl<'a> Inputs<'a> {
         };
 
         // A joint plan that isn't proved optimal can be worse than simple schedules, so all are traded and
-        // compared (docs/reference/battery-planning.md).
+        // compared (docs/reference/batteries.md).
         let idle = batteries::idle(&fallback, community, self.values, market.prices())?;
         let idle_wh = self.metered_wh + idle.throughput();
         magnitude::check(community, self.values, market.prices(), idle_wh)?;
@@ -163,6 +163,7 @@ pub(crate) fn run(community: &Community, inputs: &Inputs) -> Result<Outcome, Com
     outcome
         .warnings
         .extend(price_units::warnings(community, inputs.values, market.prices())?);
+    outcome.suspect_price = price_units::suspect(community, inputs.values, market.prices());
     outcome.notes.extend(metering::note(community));
     Ok(outcome)
 }

@@ -1,7 +1,7 @@
 //! Of the columns, registers and tables that measure the same energy, books one per quarter-hour.
 //!
 //! A possible duplicate is buffered, and booked only where the preferred source has no value. See "Energy
-//! counts once" in `docs/reference/meter-tables.md`.
+//! counts once" in `docs/reference/meter-files.md`.
 
 mod comparison;
 mod houses;
@@ -283,6 +283,11 @@ impl<'a, 'b> Booking<'a, 'b> {
         let entry = &mut self.entries[source];
         entry.booked.join(epochs);
         self.into.mark_appended(entry.series, epochs);
+    }
+
+    /// Records a time for which a source lacks rows.
+    pub(crate) fn mark_gap(&mut self, source: usize, gap: TimeSpan) {
+        self.into.mark_gap(self.entries[source].series, gap.bounds());
     }
 
     #[inline(always)]
