@@ -130,9 +130,10 @@ fn every_environment_variable_is_listed() {
     let sources = sources();
     let mut used = BTreeSet::from(OF_LIBRARIES.map(str::to_owned));
     // Our own variables, others that are read or set, and those in the list for a scenario's programs.
+    // A Unicode word boundary would make the search of the whole source many times slower.
     for expression in [
         r#""(GRIDSEAL_\w+)""#,
-        r#"(?:env::var|env::var_os|\bvariable|\.env)\(\s*"(\w+)""#,
+        r#"(?:env::var|env::var_os|(?-u:\b)variable|\.env)\(\s*"(\w+)""#,
         r#"\("((?i:no_proxy)|PYTHON\w+)","#,
     ] {
         used.extend(captures(expression, &sources));

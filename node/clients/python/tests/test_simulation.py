@@ -97,9 +97,10 @@ def test_the_simulators_warnings_and_caveats_are_pythons() -> None:
 def test_a_trades_warnings_are_pythons_and_its_notes_are_not(function: Any, tmp_path: Path) -> None:
     # The name of the file is in every note about it.
     name = "roof: warning: old.csv"
-    rows = [f"2026-06-10 {at // 12:02}:{at % 12 * 5:02},{50 + 10 * (at % 3)}" for at in range(288) if at != 100]
+    counts = [(700000 if at < 300 else -15000) + 50 * at for at in range(320)]
+    rows = [f"2026-06-{10 + at // 288} {at // 12 % 24:02}:{at % 12 * 5:02},{wh}" for at, wh in enumerate(counts)]
     (tmp_path / name).write_text("\n".join(["start,production (Wh)", *rows]))
-    roof = {"name": "roof", "node": 1, "wh": name}
+    roof = {"name": "roof", "node": 1, "wh": name, "layout": {"counter": True}}
     shop = {"name": "shop", "node": 2, "wh": [300] * 96}
     brief = {"at": "12:00", "for": "6s", "do": "partition", "nodes": [1]}
     scenario = TRADE | {"day": "2026-06-10", "time_zone": "UTC", "meter": [roof, shop], "fault": [brief]}
@@ -107,7 +108,7 @@ def test_a_trades_warnings_are_pythons_and_its_notes_are_not(function: Any, tmp_
     with pytest.warns(gridseal.StudyWarning) as warned:
         assert function(scenario, folder=tmp_path).ok
     *of_file, of_fault = [str(warning.message) for warning in warned]
-    assert of_file and all(message.startswith(f"{tmp_path / name}: rows are missing") for message in of_file)
+    assert of_file and all(message.startswith(f"{tmp_path / name}: a counter restarted") for message in of_file)
     assert of_fault.startswith("the `partition` at 12:00 lasts only")
 
 
