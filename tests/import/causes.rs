@@ -181,6 +181,19 @@ fn a_quarter_hour_that_lacks_a_row_stops_until_it_is_accepted() {
 }
 
 #[test]
+fn a_plants_outage_at_noon_is_no_night_and_stops_a_dry_run_too() {
+    let node = Node::start();
+    let minutes = (0..1440).step_by(5).filter(|minute| !(725..790).contains(minute));
+    let file = by_minute("production", minutes);
+
+    for options in [&["--meter", "roof"][..], &["--meter", "roof", "--dry-run"]] {
+        let found = causes(&node.run(options, &[&file]));
+        let facts = Vec::from_iter(found.iter().map(|cause| json!([cause["name"], cause["values"]])));
+        assert_eq!(facts, [json!(["missing-values", 2])], "{options:?}");
+    }
+}
+
+#[test]
 fn whole_missing_quarter_hours_and_a_plants_nights_stop_no_import() {
     let node = Node::start();
     let minutes = || (0..2880).step_by(5);

@@ -141,8 +141,12 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Records where only the order of a window's files has decided, as in a ledger without values.
+    /// Records the causes of a window's files in a ledger without values: where rows are missing, and where
+    /// only the files' order has decided.
     pub fn add_files(&mut self, window: &Window, conflicts: &Conflicts) {
+        for entry in window.entries.iter().filter(|entry| entry.is_partial) {
+            self.add_partial(window, entry);
+        }
         for displaced in &window.displaced {
             self.add_displaced(window, displaced, conflicts);
         }

@@ -16,8 +16,8 @@ use super::figures::Preview;
 /// Bytes that are printed at once.
 const ENOUGH: usize = 64 * 1024;
 
-/// Compares the files, if they may overlap. With `json`, prints a line for each value. `preview` has all values
-/// of the files, and its average day is shown in `zone`.
+/// Looks for causes, if the files may have any. With `json`, prints a line for each value. `preview` has all
+/// values of the files, and its average day is shown in `zone`.
 pub(super) fn run(
     sources: &Sources<'_>,
     counts: &Counts,
@@ -27,7 +27,7 @@ pub(super) fn run(
     json: bool,
 ) -> Result<(), Failure> {
     let mut lines = Lines::default();
-    if sources.may_overlap {
+    if sources.may_overlap || sources.has_partial_values {
         let ranges = import::ranges(counts);
         let mut findings = Findings::default();
         let mut overruled = Overruled::default();

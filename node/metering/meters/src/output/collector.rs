@@ -77,6 +77,8 @@ struct Totals {
 struct Open {
     epoch: i64,
     amount: Energy,
+    /// How much of the epoch the amounts cover.
+    seconds: i64,
     estimated: bool,
     line: u64,
 }
@@ -188,6 +190,7 @@ impl<'a> Collector<'a> {
                 Open {
                     epoch,
                     amount,
+                    seconds: EPOCH_SECONDS,
                     estimated,
                     line,
                 },
@@ -268,14 +271,17 @@ impl<'a> Collector<'a> {
                     Open {
                         epoch,
                         amount,
+                        seconds: 0,
                         estimated,
                         line,
                     },
                 );
                 at
             });
+            let (epoch_start, epoch_end) = span_of(epoch);
             let open = &mut series.open[at];
             open.amount.0 += part.0;
+            open.seconds += end.min(epoch_end) - start.max(epoch_start);
             open.estimated |= estimated;
         }
         Ok(())
@@ -301,6 +307,7 @@ impl<'a> Collector<'a> {
                 let done = own.sole.replace(Open {
                     epoch: quarter.epoch.into(),
                     amount: quarter.energy,
+                    seconds: EPOCH_SECONDS,
                     estimated: quarter.estimated,
                     line: quarter.line,
                 });
@@ -444,7 +451,8 @@ impl Series {
         value.epoch = open.epoch.unsigned_abs();
         value.drawn = drawn;
         value.estimated = open.estimated;
-        value.is_partial = self.partial.has(open.epoch);
+        // A later row or another column may have filled the gap.
+        value.is_partial = open.seconds < EPOCH_SECONDS && self.partial.has(open.epoch);
         value.line = open.line;
         sink(value);
     }

@@ -108,7 +108,8 @@ pub(super) fn warnings(
 }
 
 /// Returns a cause for each variant with a suspect price. A sweep that has an ordinary price too explores the
-/// others on purpose, so they get a warning.
+/// others on purpose, so they get a warning. So does a variant whose supplier is cheap, if the price is
+/// ordinary in the community as described.
 pub(crate) fn judge(variants: &mut [(Variant, Outcome)]) -> Vec<Finding> {
     let ordinary: BTreeSet<String> = variants
         .iter()
@@ -116,13 +117,18 @@ pub(crate) fn judge(variants: &mut [(Variant, Outcome)]) -> Vec<Finding> {
         .map(|(variant, _)| variant.sweep_values().0.to_owned())
         .collect();
 
+    let max_ordinary_price = match variants.get(1) {
+        Some((described, outcome)) if outcome.suspect_price.is_none() => largest_fixed(&described.community),
+        _ => 0,
+    };
+
     let mut suspects = BTreeMap::new();
     for (variant, outcome) in variants {
         let Some(price) = &outcome.suspect_price else {
             continue;
         };
         let (base, _) = variant.sweep_values();
-        if ordinary.contains(base) {
+        if ordinary.contains(base) || price.price <= max_ordinary_price {
             outcome.warnings.push(price.to_string());
         } else {
             suspects.entry(base.to_owned()).or_insert_with(|| price.clone());

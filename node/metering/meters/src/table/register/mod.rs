@@ -86,6 +86,8 @@ pub(crate) struct Register {
     clock_changes: ClockChanges,
     /// The span of the value before the waiting one.
     last_span: Option<TimeSpan>,
+    /// Whether that value was 0.
+    last_was_zero: bool,
     counter: count::Run,
     /// Zeros that end when the clocks go forward, by their end; `None` once another value has that end.
     fillers: BTreeMap<i64, Option<Amount>>,
@@ -113,6 +115,7 @@ impl Register {
             seen_once: BTreeSet::new(),
             clock_changes: ClockChanges::default(),
             last_span: None,
+            last_was_zero: false,
             counter: count::Run::default(),
             fillers: BTreeMap::new(),
             utc_offset: None,
@@ -249,10 +252,13 @@ impl Register {
             line: reading.line,
         };
 
-        if span.seconds() <= MAX_SHORT_STEP {
-            self.check_short_gap(span, reading, out);
+        if let Some(last) = self.last_span
+            && span.seconds().min(last.seconds()) <= MAX_SHORT_STEP
+        {
+            self.check_short_gap(last, span, reading, out);
         }
         self.last_span = Some(span);
+        self.last_was_zero = reading.number.is_zero();
         Ok(amount)
     }
 

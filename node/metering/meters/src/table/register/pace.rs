@@ -180,19 +180,21 @@ impl Register {
         self.pace.held = held;
     }
 
-    /// Reports missing rows between the last value and one of less than a quarter-hour, if they leave a
-    /// quarter-hour incomplete.
-    pub(super) fn check_short_gap(&self, span: TimeSpan, reading: &Reading, out: &mut Output<'_, '_, '_>) {
+    /// Reports missing rows between the last value and this one, if they leave a quarter-hour incomplete.
+    pub(super) fn check_short_gap(
+        &self,
+        last: TimeSpan,
+        span: TimeSpan,
+        reading: &Reading,
+        out: &mut Output<'_, '_, '_>,
+    ) {
         let line = reading.line;
-        let Some(last) = self.last_span else {
-            return;
-        };
         let gap = if out.layout.descending {
             TimeSpan::new(span.end, last.start)
         } else {
             TimeSpan::new(last.end, span.start)
         };
-        let is_jitter = gap.seconds() * 2 <= span.seconds();
+        let is_jitter = gap.seconds() * 2 <= span.seconds().min(last.seconds());
         // The summary shows missing quarter-hours anyway.
         let is_whole_quarter_hours = gap.start % EPOCH_SECONDS == 0 && gap.end % EPOCH_SECONDS == 0;
         if is_jitter || is_whole_quarter_hours {
@@ -204,10 +206,15 @@ impl Register {
             out.report
                 .problem_at(Some(gap.bounds()), Problem { line, reason });
         } else {
-            if !self.may_be_night(gap) {
+            if !self.is_plant_off(gap, reading) {
                 let (_, gaps) = out.report.short_gaps.get_or_insert((line, 0));
                 *gaps += 1;
-                out.booking.mark_gap(self.settings.source, gap);
+
+                // `hold = false` is the user's answer that no power flows where rows are missing.
+                let is_answered = out.layout.holds == Some(false) && reading.unit.is_power();
+                if !is_answered {
+                    out.booking.mark_gap(self.settings.source, gap);
+                }
             }
             if out.layout.holds.is_none() && reading.unit.is_power() {
                 let energy = reading
@@ -222,11 +229,18 @@ impl Register {
         }
     }
 
-    /// An inverter stops and starts within a quarter-hour. The whole ones in between are missing too, and
-    /// callers judge by those whether it was a night.
-    fn may_be_night(&self, gap: TimeSpan) -> bool {
-        let may_feed_in = self.settings.flow == Flow::FedIn || self.settings.positive_is_fed_in.is_some();
-        may_feed_in && gap.seconds() >= HOUR
+    /// Whether the gap before this reading is a plant's night, which includes 01:00, or lies between two of
+    /// its zeros, as at dusk. An inverter stops and starts within a quarter-hour.
+    fn is_plant_off(&self, gap: TimeSpan, reading: &Reading) -> bool {
+        if self.settings.flow != Flow::FedIn {
+            return false;
+        }
+
+        let offset = self.utc_offset.unwrap_or(0);
+        let day_from_one_o_clock = |time: i64| (time + offset - HOUR).div_euclid(24 * HOUR);
+        let is_night = day_from_one_o_clock(gap.start) != day_from_one_o_clock(gap.end);
+        let is_between_zeros = self.last_was_zero && reading.number.is_zero();
+        is_night || is_between_zeros
     }
 }
 
