@@ -10,11 +10,11 @@
 //! ledger's, because agreements use the same allocation ([`allocation`]). HTTP, Raft and the layouts of meter
 //! files are outside this crate.
 
+mod acceptance;
 mod assessment;
 mod calendar;
 mod certify;
 mod digest;
-mod findings;
 pub mod indicators;
 mod input;
 mod operation;
@@ -33,10 +33,10 @@ use output::manifest::{self, Manifest};
 
 pub use assessment::{Assessment, Indicators};
 pub use certify::{Certification, Comparison, Group, ManifestEntry, SealFigures, Seals};
-pub use findings::CAUSES;
 pub use input::community::terms::{Member, Ppa};
 pub use input::community::{Community, Delivery};
 pub use input::error::CommunityError;
+pub use input::findings::CAUSES;
 pub use input::meter_table::{MeterReading, MeterTable};
 pub use input::meter_values::MeterValues;
 pub use input::quantity::{Price, Share, WattHours};
@@ -90,7 +90,7 @@ pub enum Error {
         names: Vec<String>,
     },
     /// The results would be wrong for reasons that nobody has accepted.
-    #[error("{}", findings::in_one_message(.0))]
+    #[error("{}", input::findings::in_one_message(.0))]
     Causes(Vec<causes::Report>),
     /// The caller stopped the study.
     #[error("the study was interrupted")]

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use meters::Clock;
 
 use crate::assessment::untraded_bills;
-use crate::findings::Finding;
 use crate::input::community::Community;
 use crate::input::community::market::Bids;
 use crate::input::community::trades::Trade;
+use crate::input::findings::Finding;
 use crate::input::limits;
 use crate::input::rows::{Cell, Names};
 use crate::input::timeline::Timeline;

@@ -158,7 +158,8 @@ fn dear_prices_high_bids_and_the_far_end_of_a_sweep_pass() {
 
 #[test]
 fn a_variant_with_a_cheap_supplier_makes_no_price_suspect() {
-    let variant = "[[variant]]\nname = 'cheap'\ntariff = [{ name = 'standard', buy = '2 ct', sell = '1 ct' }]";
+    let variant =
+        "[[variant]]\nname = 'cheap'\ntariff = [{ name = 'standard', buy = '2 ct', sell = '1 ct' }]";
     Case::pair(&format!("{PPA}price = '12 ct'\n{variant}"), "").passes();
 }
 

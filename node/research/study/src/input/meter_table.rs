@@ -10,11 +10,11 @@ use formatting::name::Spellings;
 use meters::{Clock, Coverage, Gaps};
 use nights::FeedIns;
 
-use crate::findings::Finding;
 use crate::input::community::Community;
 use crate::input::community::assignment::meters_of;
 use crate::input::community::terms::Member;
 use crate::input::deduplication::Deduplicator;
+use crate::input::findings::Finding;
 use crate::input::gaps::MissingValues;
 use crate::input::meter_values::{self, MeterValues};
 use crate::input::served_meters::{self, Demand};

@@ -9,11 +9,11 @@ use formatting::abridged_list;
 use formatting::name::Spellings;
 use meters::{Clock, CounterEnds, Coverage, Seams};
 
-use crate::findings::{self, Finding};
 use crate::input::community::Community;
 use crate::input::community::assignment::{Assignment, meters_of};
 use crate::input::community::terms::Member;
 use crate::input::deduplication::{Conflict, Deduplicator, FileValues, Origin};
+use crate::input::findings::{self, Finding};
 use crate::input::gaps::MissingValues;
 use crate::input::market_files::MarketFiles;
 use crate::input::schedule::Schedules;

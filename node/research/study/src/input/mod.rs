@@ -4,6 +4,7 @@ mod common_period;
 pub(crate) mod community;
 mod deduplication;
 pub(crate) mod error;
+pub(crate) mod findings;
 pub(crate) mod gaps;
 pub(crate) mod layout_syntax;
 pub(crate) mod limits;

@@ -147,7 +147,7 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
         .filter(|index| *index < CHARTED || *index == headline)
         .map(chart);
     let charts = charts.collect::<Result<Vec<Value>, Error>>()?;
-    let mut warnings = Vec::from_iter(crate::findings::warnings(&study.values.accepted));
+    let mut warnings = Vec::from_iter(crate::input::findings::warnings(&study.values.accepted));
     warnings.extend_from_slice(&study.values.guesses);
     warnings.extend(assessment.warnings());
     Ok(json!({

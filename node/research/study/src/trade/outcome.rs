@@ -117,7 +117,7 @@ pub struct Outcome {
     /// Why the variant's figures may not be what they seem.
     pub(crate) warnings: Vec<String>,
     /// A price between members that seems to have the wrong unit.
-    pub(crate) suspect_price: Option<super::price_units::SuspectPrice>,
+    pub(crate) suspect_price: Option<crate::input::findings::SuspectPrice>,
     /// The report's script finds this as `details` of the variant.
     pub(crate) report_figures: Map<String, Value>,
 }

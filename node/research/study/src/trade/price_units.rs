@@ -1,44 +1,15 @@
 //! Finds prices that look like cents written as the currency.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
-use serde::Serialize;
-
-use crate::findings::Finding;
 use crate::input::community::market::Bids;
 use crate::input::community::timed::Pricing;
 use crate::input::community::{Community, SharingPrice};
+use crate::input::findings::{Finding, SuspectPrice};
 use crate::input::meter_values::MeterValues;
 use crate::input::quantity::SUSPECT_PRICE_RATIO;
 use crate::input::tariff::PriceTable;
 use crate::{CommunityError, Outcome, Variant};
-
-/// A price far above the supplier's.
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct SuspectPrice {
-    #[serde(skip)]
-    what: &'static str,
-    /// In millionths of the currency per kWh.
-    price: i64,
-    currency: String,
-    /// How 15 cents are written in its place.
-    #[serde(skip)]
-    example: &'static str,
-}
-
-impl fmt::Display for SuspectPrice {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{} reaches {} {} per kWh, over {SUSPECT_PRICE_RATIO} times the supplier's highest price; 15 cents are written {}",
-            self.what,
-            self.price as f64 / 1e6,
-            self.currency,
-            self.example
-        )
-    }
-}
 
 /// Returns a suspect price that members pay as it is written.
 pub(super) fn suspect(

@@ -1,16 +1,14 @@
 //! The causes that stop a study unless they are accepted. Missing values have [their own module](crate::input::gaps).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 use causes::{Cause, Remedy, Report};
 use formatting::abridged_list;
 use serde::Serialize;
 
-use crate::input::community::Community;
 use crate::input::gaps::MISSING_VALUES;
-use crate::input::quantity::spelling;
-use crate::trade::price_units::SuspectPrice;
-use crate::{CommunityError, Error, MeterValues};
+use crate::input::quantity::SUSPECT_PRICE_RATIO;
 
 const SPREAD_VALUES: &str = "spread-values";
 const AMBIGUOUS_NUMBER: &str = "ambiguous-number";
@@ -27,6 +25,32 @@ pub const CAUSES: &[&str] = &[
     SUSPECT_PRICE,
     STALE_TRADES,
 ];
+
+/// A price far above the supplier's.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct SuspectPrice {
+    #[serde(skip)]
+    pub(crate) what: &'static str,
+    /// In millionths of the currency per kWh.
+    pub(crate) price: i64,
+    pub(crate) currency: String,
+    /// How 15 cents are written in its place.
+    #[serde(skip)]
+    pub(crate) example: &'static str,
+}
+
+impl fmt::Display for SuspectPrice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} reaches {} {} per kWh, over {SUSPECT_PRICE_RATIO} times the supplier's highest price; 15 cents are written {}",
+            self.what,
+            self.price as f64 / 1e6,
+            self.currency,
+            self.example
+        )
+    }
+}
 
 /// What can make a study's results wrong.
 #[derive(Clone, Debug, Serialize)]
@@ -102,38 +126,6 @@ impl Finding {
             }
         };
         Report::of(self, message).remedy(Remedy::new(advice))
-    }
-}
-
-impl MeterValues {
-    /// Refuses the causes that show before any trading, in these values and in the community's `text`.
-    pub(crate) fn check_input(&mut self, text: &str, variants: &[&Community]) -> Result<(), Error> {
-        let described = variants[0];
-        described
-            .accepted
-            .check(&[CAUSES])
-            .map_err(|unknown| CommunityError::about(&unknown.name, unknown.to_string()))?;
-
-        let mut reports = Vec::from_iter(self.gaps.find(variants));
-        reports.extend(self.spread.as_ref().map(Finding::report));
-        let readings = spelling::check(text)?;
-        if !readings.is_empty() {
-            reports.push(Finding::AmbiguousNumber { readings }.report());
-        }
-        self.accept(described, reports)
-    }
-
-    /// Refuses the causes that the community hasn't accepted, and records the others.
-    pub(crate) fn accept(&mut self, community: &Community, reports: Vec<Report>) -> Result<(), Error> {
-        let open = community.accepted.open(&reports);
-        if !open.is_empty() {
-            return Err(Error::Causes(open));
-        }
-
-        let notes = warnings(&reports).map(|warning| format!("warning: {warning}"));
-        self.notes.extend(notes);
-        self.accepted.extend(reports);
-        Ok(())
     }
 }
 
