@@ -54,7 +54,8 @@ fn assert_past_is_unchanged<'a>(keys: &str, faults: impl IntoIterator<Item = &'a
 }
 
 #[test]
-fn a_wrong_node_a_damaged_disk_and_an_order_change_nothing_earlier() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_wrong_node_a_damaged_disk_and_an_order_change_nothing_earlier() {
     assert_past_is_unchanged("", ["wrong", "empty-disk", "transfer"]);
 }
 

@@ -46,7 +46,13 @@ fn a_seed_gives_the_same_trace_twice_in_one_process() {
 }
 
 #[test]
-fn a_seed_gives_the_same_trace_in_two_processes_and_other_seeds_differ() {
+fn a_seed_gives_the_replicas_the_same_trace_in_two_processes() {
+    compare([SIM, SIM], 2, 0, QUICK);
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_seed_gives_the_same_trace_in_two_processes_and_other_seeds_differ() {
     compare([SIM, SIM], 2, 1, QUICK);
 }
 

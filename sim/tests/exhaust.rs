@@ -50,7 +50,8 @@ fn an_undiallable_leader_that_lacks_a_link_hands_over() {
 }
 
 #[test]
-fn certificates_are_demanded_and_made_where_only_one_end_of_a_link_can_dial() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_certificates_are_demanded_and_made_where_only_one_end_of_a_link_can_dial() {
     assert_progress(3, "refuse23", &[1]);
     assert_progress(3, "refuse13-refuse21", &[1]);
 }

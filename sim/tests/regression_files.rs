@@ -48,7 +48,8 @@ fn shrinking_a_shrunk_file_keeps_it_and_the_files_beside_it() {
 }
 
 #[test]
-fn a_search_that_is_killed_leaves_the_smallest_case_so_far() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_search_that_is_killed_leaves_the_smallest_case_so_far() {
     let scenario =
         "title = 't'\nnodes = 1\nclients = 1\nduration = '8s'\nexpect = ['at least 99 of a leader elected']";
     let folder = Folder::with(&[("s.toml", scenario)]);

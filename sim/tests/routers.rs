@@ -22,7 +22,8 @@ fn run(seconds: u64, faults: &str, expect: &[&str], code: i32) -> Value {
 }
 
 #[test]
-fn a_call_back_gets_round_no_cut() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_call_back_gets_round_no_cut() {
     for faults in [
         "{ at = '5s', do = 'partition', nodes = [3] }",
         "{ at = '5s', do = 'one-way', from = 1, to = 3 }",

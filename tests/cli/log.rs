@@ -164,7 +164,8 @@ fn actions_are_worded_marked_and_found_by_their_effects() {
 }
 
 #[test]
-fn all_nodes_and_a_follower_print_the_same_log_after_a_partition() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_all_nodes_and_a_follower_print_the_same_log_after_a_partition() {
     let cluster = &start_keeping_log(Plan::nodes(3).proxied());
     trade(cluster);
     let isolated = cluster.leader(&[1, 2, 3]);

@@ -70,7 +70,8 @@ fn verify(party: &Party, response: &Value) -> Output {
 }
 
 #[test]
-fn clearings_last_and_a_recovery_voids_open_books() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_clearings_last_and_a_recovery_voids_open_books() {
     let mut parties = Parties::found_with(
         "[archive]\nafter_epochs = 2\ncorrectable_seals = 0\n",
         &["--epoch-seconds=1"],

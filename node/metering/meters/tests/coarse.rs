@@ -372,7 +372,8 @@ fn numbered_months_get_the_format_that_reads_them() {
 }
 
 #[test]
-fn months_beside_a_year_are_recognised_under_any_heading() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_months_beside_a_year_are_recognised_under_any_heading() {
     let table = |heading: &str, per_year: u32, periods: &[u32]| {
         let row = |at: &u32| {
             format!(

@@ -128,7 +128,8 @@ fn warns_of(read: &Read, column: &str) -> bool {
 }
 
 #[test]
-fn without_a_layout_the_energy_is_right_or_the_reader_asks() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_without_a_layout_the_energy_is_right_or_the_reader_asks() {
     let mut answered = 0;
     for roof in roofs(&PEERS).into_iter().chain(roofs(&NAMED)) {
         if let Some(read) = roof.read(&[]) {

@@ -93,7 +93,8 @@ fn an_absurd_amount_is_a_bad_row() {
 }
 
 #[test]
-fn rows_outside_tables_are_limited() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_rows_outside_tables_are_limited() {
     assert_refused("1,x\n".repeat(200_001), phrase!("rows outside tables"));
 }
 
