@@ -80,7 +80,14 @@ fn a_cluster_file_remembers_its_last_accepted_card() {
 #[test]
 fn invoices_and_bills_with_versions_verify() {
     with_archives(&fixtures_since([0, 7, 0], "documents.tar.gz"), |user| {
-        assert!(read(user, "repriced.proof.json").contains("gridseal-bill/5"));
+        // Accepted causes take a later format than versions do.
+        let proof: Value = serde_json::from_str(&read(user, "repriced.proof.json")).expect("JSON");
+        let format = match proof.get("accepted") {
+            Some(_) => "gridseal-bill/6",
+            None => "gridseal-bill/5",
+        };
+        assert_eq!(proof["format"], format);
+
         for (name, since) in [
             ("first", ""),
             ("corrected", " --since first.proof.json"),

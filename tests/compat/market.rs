@@ -165,12 +165,18 @@ fn a_bill_with_a_missing_meter_is_read_and_corrected() {
                 &format!("call balancing.setSettlement meterId=attic epoch={epoch} drawn=-500 label=day"),
             );
             run(node, &format!("seal {period}"));
-            let bill = run_json(
-                node,
-                &format!(
-                    "bill shop {period} --since unfinished.proof.json --wait --timeout 60 --format json"
-                ),
-            );
+
+            // Since 0.13.0, such a proof is a draft, which never counts as sent.
+            let proof = std::fs::read(node.dir.join("unfinished.proof.json")).expect("the proof");
+            let proof: serde_json::Value = serde_json::from_slice(&proof).expect("JSON");
+            let line =
+                format!("bill shop {period} --since unfinished.proof.json --wait --timeout 60 --format json");
+            if proof["draft"] == true {
+                assert_eq!(node.run(&Vec::from_iter(line.split(' '))).code, 2);
+                return;
+            }
+
+            let bill = run_json(node, &line);
             // The shop sells 500 Wh of its fill back at 0.05.
             assert!(bill["final"] == true && bill["due"] == "-0.025000", "{bill}");
         });

@@ -5,7 +5,7 @@ parties=(coop factory grid)
 
 majority() { admin coop "$@" && admin factory "$@"; }
 bill() { at factory bill factory/plant --key work.key --zone Europe/Vienna --from 2024-06-01 --to 2024-06-01 --accept missing-values "$@"; }
-mill_bill() { at factory bill factory/mill --key work.key --month 2024-06 --accept missing-values "$@"; }
+mill_bill() { at factory bill factory/mill --key work.key --month 2024-06 --accept missing-values --accept period-not-ended "$@"; }
 change() { at "$1" ppa change wind --key work.key "${@:2}"; }
 complete() { local text && text=$(bill && mill_bill) && ! grep -E 'not sealed|not certified|await' <<<"$text"; }
 
@@ -151,9 +151,9 @@ at factory approve second-offer --key work.key
 book 2 2 900
 book 15 15 1500
 call coop contract.cancel contractId=sun valid_from=2024-06-01
-bill --since ../documents/first.proof.json --out ../documents/corrected
-bill --since ../documents/first.proof.json --format json >documents/corrected.json
-call factory balancing.bill assetId=factory/plant month=2024-06 accept:='["missing-values"]' >documents/response.json
+bill --accept awaits-approval --since ../documents/first.proof.json --out ../documents/corrected
+bill --accept awaits-approval --since ../documents/first.proof.json --format json >documents/corrected.json
+call factory balancing.bill assetId=factory/plant month=2024-06 accept:='["missing-values", "period-not-ended", "awaits-approval"]' >documents/response.json
 mill_bill --wait --since ../documents/versions.proof.json --out ../documents/repriced
 # This version stays pending.
 change coop --price 99ct
@@ -219,7 +219,7 @@ cat >documents/study/community.toml <<'END'
 name = "Three houses"
 time_zone = "Europe/Vienna"
 grid_co2 = "400 g/kWh"
-files = [{ path = "meters.csv" }]
+files = [{ path = "meters.csv", layout = { counter = false } }]
 series = [{ name = "spot", path = "prices.csv", column = "price", unit = "EUR/MWh" }]
 tariff = [{ name = "dynamic", buy = { series = "spot", plus = "15 ct" }, sell = "6 ct", grid = "9 ct" }]
 member = [{ name = "House_1" }, { name = "House_2" }, { name = "House_3" }]

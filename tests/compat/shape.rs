@@ -37,6 +37,8 @@ pub(crate) fn table(text: &str) -> Value {
 
 fn value_of(field: &str, value: Value) -> Value {
     match value {
+        // It is null until a check in the background has ended.
+        _ if field == "storage_checked_at" => json!("<time or null>"),
         Value::String(_) | Value::Array(_) if WORDS.contains(&field) => json!("<words>"),
         Value::Object(fields) => fields
             .into_iter()

@@ -176,16 +176,22 @@ fn a_forwarder_remembers_its_request_for_consent() {
             let (site, kept) = (node.dir.join("site"), node.dir.join("kept"));
             crate::common::copy(&node.dir.join(folder), &kept);
 
-            // The request has expired by now. The forwarder repeats it, and it gets the digest that it had.
+            // The request has expired by now, and the forwarder repeats it.
             forward(Stdio::null(), 1);
             let [first] = requests(node).try_into().expect("one request");
             let earlier = recorded(&node.dir.join("pending.jsonl"));
-            assert!(earlier.iter().any(|call| call.body["digest"] == first), "{first}");
+            let has_same_name = earlier.iter().any(|call| call.body["digest"] == first);
+            let is_salted = earlier
+                .iter()
+                .any(|call| call.response["actions"][0]["salt"].is_string());
+            assert_eq!(has_same_name, !is_salted, "{first}");
 
-            // Another total needs a new request. Only the earlier build's record tells the forwarder which
-            // one to withdraw.
-            fs::remove_dir_all(&site).expect("the folder");
-            fs::rename(kept, site).expect("the folder");
+            // Another total needs a new request. If the name is the same, only the earlier build's record
+            // tells the forwarder which one to withdraw.
+            if has_same_name {
+                fs::remove_dir_all(&site).expect("the folder");
+                fs::rename(kept, site).expect("the folder");
+            }
             forward(
                 File::open(node.dir.join("later.txt")).expect("a message").into(),
                 1,
