@@ -100,7 +100,7 @@ def test_a_trades_warnings_are_pythons_and_its_notes_are_not(function: Any, tmp_
     counts = [(700000 if at < 300 else -15000) + 50 * at for at in range(320)]
     rows = [f"2026-06-{10 + at // 288} {at // 12 % 24:02}:{at % 12 * 5:02},{wh}" for at, wh in enumerate(counts)]
     (tmp_path / name).write_text("\n".join(["start,production (Wh)", *rows]))
-    roof = {"name": "roof", "node": 1, "wh": name, "layout": {"counter": True}}
+    roof = {"name": "roof", "node": 1, "wh": name, "layout": {"counter": True, "count_at": "row-time"}}
     shop = {"name": "shop", "node": 2, "wh": [300] * 96}
     brief = {"at": "12:00", "for": "6s", "do": "partition", "nodes": [1]}
     scenario = TRADE | {"day": "2026-06-10", "time_zone": "UTC", "meter": [roof, shop], "fault": [brief]}
