@@ -185,11 +185,14 @@ fn a_plants_outage_at_noon_is_no_night_and_stops_a_dry_run_too() {
     let node = Node::start();
     let minutes = (0..1440).step_by(5).filter(|minute| !(725..790).contains(minute));
     let file = by_minute("production", minutes);
+    let path = write(&node.0.path("files"), "roof.csv", &file);
 
-    for options in [&["--meter", "roof"][..], &["--meter", "roof", "--dry-run"]] {
-        let found = causes(&node.run(options, &[&file]));
+    let import = node.run(&["--meter", "roof"], &[&file]);
+    let dry_run = gridseal(&["import", "--dry-run", "--json", "--meter", "roof", &path]);
+    for output in [import, dry_run] {
+        let found = causes(&output);
         let facts = Vec::from_iter(found.iter().map(|cause| json!([cause["name"], cause["values"]])));
-        assert_eq!(facts, [json!(["missing-values", 2])], "{options:?}");
+        assert_eq!(facts, [json!(["missing-values", 2])]);
     }
 }
 
