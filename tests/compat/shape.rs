@@ -107,6 +107,7 @@ const WORDS: &[&str] = &[
     "expected",
     "got",
     "known",
+    "mentions",
     "message",
     "note",
     "summary",
