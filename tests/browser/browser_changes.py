@@ -186,6 +186,8 @@ def own_node_cut_off(page, cluster):
     cluster.run("break partition 2")
     page.goto(f"{cluster.url}/#/asset/roof/{NOON}")
     expect(notice).to_have_text("Node 1 reaches no majority, so the data below may be old.")
+    # The previous view has the same button, and stays until this one is drawn.
+    expect(page.locator("#bill-status[data-bill*=roof]")).to_be_attached()
     asked = []
     page.on("request", lambda request: asked.append(request.url))
     page.get_by_role("button", name="Table (CSV)").click()
