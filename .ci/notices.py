@@ -16,6 +16,8 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parent.parent
 NOTICE_FILE = re.compile(r"licen[cs]e|copying|copyright|notice|unlicense", re.IGNORECASE)
+# Crates whose licence file is published only with another crate of the same repository.
+LICENCE_HOLDERS = {"mimalloc": "libmimalloc-sys"}
 
 # A package as `cargo metadata` describes it.
 Crate = dict[str, Any]
@@ -34,10 +36,11 @@ def linked(crates: list[Crate]) -> list[Crate]:
     return [crate for crate in crates if crate["source"] and (crate["name"], f"v{crate['version']}") in used]
 
 
-def crate_notices(crate: Crate) -> Iterator[Notice]:
+def crate_notices(crate: Crate, by_name: dict[str, Crate]) -> Iterator[Notice]:
     name = f"{crate['name']} {crate['version']} ({crate['license']})"
+    holder = by_name[LICENCE_HOLDERS[crate["name"]]] if crate["name"] in LICENCE_HOLDERS else crate
     # Subfolders hold the licences of code that the crate took from elsewhere.
-    paths = sorted(Path(crate["manifest_path"]).parent.rglob("*"))
+    paths = sorted(Path(holder["manifest_path"]).parent.rglob("*"))
     found = [path for path in paths if NOTICE_FILE.match(path.name) and path.is_file() and path.suffix != ".rs"]
     for path in found:
         yield name, path.read_text("utf-8")
@@ -65,8 +68,9 @@ def main() -> None:
     host = output("rustc --print host-tuple").strip()
     rust_docs = Path(output("rustc --print sysroot").strip()) / "share/doc/rust"
     crates = json.loads(output(f"cargo metadata --locked --format-version 1 --filter-platform {host}"))["packages"]
-    notices = [notice for crate in linked(crates) for notice in crate_notices(crate)]
-    notices += plotly_notices(next(crate for crate in crates if crate["name"] == "plotly"), rust_docs)
+    by_name = {crate["name"]: crate for crate in crates}
+    notices = [notice for crate in linked(crates) for notice in crate_notices(crate, by_name)]
+    notices += plotly_notices(by_name["plotly"], rust_docs)
     notices += toolchain_notices(rust_docs)
 
     components: defaultdict[str, set[str]] = defaultdict(set)
