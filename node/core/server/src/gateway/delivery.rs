@@ -232,6 +232,10 @@ impl Gateway {
                 Box::pin(prober.learn_seen_version(self.replica())).await;
                 prober.check_readable(action)
             }
+            Err(RequestError::MemberTooOld { nodes }) => {
+                Box::pin(prober.probe_again(self.replica(), &nodes)).await;
+                prober.check_readable(action)
+            }
             checked => checked,
         }
     }

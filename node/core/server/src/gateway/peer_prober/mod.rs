@@ -333,6 +333,14 @@ impl PeerProber {
         }
     }
 
+    /// Probes these members out of turn, since they may have been upgraded after their last answer.
+    pub(super) async fn probe_again(&self, replica: &Replica, nodes: &[NodeId]) {
+        let probe = |&node| async move { self.note(node, self.timed_probe(replica, node).await) };
+        futures::future::join_all(nodes.iter().map(probe)).await;
+
+        self.probed.notify_waiters();
+    }
+
     /// The newest entry version that all members were once seen to read.
     pub(super) fn seen_version(&self) -> u8 {
         self.state.lock().versions.seen()
@@ -404,6 +412,12 @@ impl PeerProber {
     #[cfg(test)]
     pub(crate) fn assume_common_version(&self, version: u8) {
         self.state.lock().versions.common = version;
+    }
+
+    /// Records an answer of a member that is too old.
+    #[cfg(test)]
+    pub(crate) fn assume_too_old(&self, node: NodeId) {
+        self.note(node, Ok(None));
     }
 
     pub(crate) fn is_unreachable(&self, node: NodeId) -> bool {

@@ -1,10 +1,11 @@
-//! A majority logs entries of every version while a member is down.
+//! A majority logs entries of every version while a member is down, unless that member is too old.
 
 use ledger::log::entry::NEWEST;
 use ledger::model::contract::ppa::Replacement;
 use ledger::{Action, AssetId, MicroCurrency, Wh};
 
 use super::three_nodes::{Three, act, key, on_local_set, settle, stop, within};
+use crate::backend::RequestError;
 use crate::gateway::sign_envelope;
 
 /// An action of each entry version, oldest first. The newest version has none.
@@ -87,6 +88,36 @@ async fn a_restarted_majority_logs_an_action_of_each_entry_version() {
             }
         }
         stop(nodes).await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn an_old_answer_refuses_new_rules_only_if_the_member_gives_no_newer_one() {
+    on_local_set(async {
+        let three = Three::new("");
+        let [one, two, last] = [
+            three.start(1, None).await,
+            three.start(2, None).await,
+            three.start(3, None).await,
+        ];
+        act(&one, settle("roof", 6, 5)).await;
+        three.has_met_all(1).await;
+        let adopt = || {
+            one.gateway().prober().assume_too_old(3);
+            within(
+                "an answer",
+                one.gateway().submit(Action::AdoptRules { rules: 5 }, None),
+            )
+        };
+
+        // The ledger may refuse these rules, but only after they were logged.
+        let logged = adopt().await;
+        assert!(logged.is_ok(), "{logged:?}");
+
+        stop([last]).await;
+        assert_eq!(adopt().await, Err(RequestError::MemberTooOld { nodes: vec![3] }));
+        stop([one, two]).await;
     })
     .await;
 }
