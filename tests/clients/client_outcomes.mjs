@@ -66,6 +66,13 @@ test("a proxy's JSON is not taken for EAF's result", async (context) => {
   await assert.rejects(write([proxy]), { code: 403, type: "http_error", message: /sign in/ });
 });
 
+test("a node that requires HTTPS is a refusal once every node has said so", async (context) => {
+  const httpsRequired = reply(400, { "content-type": "application/json" }, '{"error": {"code": "https_required"}}');
+  const switched = await serve(context, httpsRequired);
+  assert.deepEqual(await write([switched, await serve(context, done)]), { index: 7 });
+  await assert.rejects(write([switched, await serve(context, httpsRequired)]), { code: 400, message: /https_required/ });
+});
+
 test("a redirect names its target", async (context) => {
   await assert.rejects(write([await serve(context, reply(302, { location: "/login" }))]), { code: 302, message: /redirect to \/login/ });
 });

@@ -71,6 +71,8 @@ export function connect(nodes = SIMULATED_NODES ?? LOCAL_NODES, { token, timeout
       let mayHaveEffect = false;
       // The time until which each node has asked to be left alone.
       const notBefore = urls.map(() => 0);
+      // Nodes switch to HTTPS one at a time, and the other addresses may still be right.
+      const switchedToHttps = new Set();
 
       for (let attempt = 0, index = preferred; (await monotonic()) < deadline; attempt++, index = (index + 1) % urls.length) {
         if (attempt >= urls.length) await pause(Math.min(25 * attempt, 500));
@@ -86,7 +88,7 @@ export function connect(nodes = SIMULATED_NODES ?? LOCAL_NODES, { token, timeout
         // The simulator allows no concurrent probes. A timeout that grows with each round replaces them.
         const patience = urls.length > 1 ? 2 * PROBE_MS * 2 ** Math.floor(attempt / urls.length) : timeout;
         const sent = SIMULATOR ? sendSimulated(url, request, deadline, patience) : send(url, request, deadline, isStuck);
-        const { status, body, reason, isNode, isUnknown, retryAfterMs } = await sent;
+        const { status, body, reason, isNode, isUnknown, needsHttps, retryAfterMs } = await sent;
         isNeverReached &&= reason === "ECONNREFUSED";
         if (isNeverReached && attempt + 1 === urls.length) {
           const hosts = urls.map(({ host }) => host).join(", ");
@@ -102,6 +104,8 @@ export function connect(nodes = SIMULATED_NODES ?? LOCAL_NODES, { token, timeout
           notBefore[index] = retryAt;
           continue;
         }
+        if (needsHttps) switchedToHttps.add(index);
+        if (needsHttps && switchedToHttps.size < urls.length) continue;
         if (isNode) preferred = index;
         if (status === 200) return body;
         if (mayHaveEffect && [status, body?.error?.code].some((kind) => INCONCLUSIVE.includes(kind))) break;
@@ -177,6 +181,7 @@ async function sendSimulated(url, request, deadline, patience) {
  * @property {string} reason what went wrong, if anything did
  * @property {boolean} isUnknown whether a write may have taken effect without being acknowledged
  * @property {boolean} [isNode] whether a node responded, rather than a proxy or another program
+ * @property {boolean} [needsHttps] whether the port refused plain HTTP
  * @property {any} [body] a node's JSON
  * @property {number} [retryAfterMs]
  */
@@ -194,7 +199,8 @@ async function exchange(url, request) {
     const text = await response.text();
     const retryAfterMs = status === 429 || status === 503 ? 1000 * Number(response.headers.get("retry-after")) || 0 : 0;
     if (!isFromNode(response)) {
-      return { status, retryAfterMs, reason: describeForeign(response, text), isUnknown: response.ok || status === 408 || status >= 500 };
+      const isUnknown = response.ok || status === 408 || status >= 500;
+      return { status, retryAfterMs, reason: describeForeign(response, text), isUnknown, needsHttps: errorCode(text) === "https_required" };
     }
     const body = text ? JSON.parse(text) : undefined;
     const isUnknown = status >= 500 && status !== 503 && status !== 507;
@@ -218,6 +224,19 @@ function describeForeign({ status, headers }, text) {
   if (status >= 300 && status < 400 && headers.has("location")) return `HTTP ${status}, a redirect to ${headers.get("location")}`;
   const detail = headers.get("content-type")?.includes("json") ? `: ${text.slice(0, 200)}` : "";
   return `HTTP ${status} without a node's GridSeal-Now header${detail}`;
+}
+
+/**
+ * The code in a body that has the form of the API's errors.
+ * @param {string} text
+ * @returns {unknown}
+ */
+function errorCode(text) {
+  try {
+    return JSON.parse(text).error.code;
+  } catch {
+    return undefined;
+  }
 }
 
 /** @typedef {{code?: string, syscall?: string, errors?: NetworkError[]}} NetworkError */

@@ -29,9 +29,8 @@ enum Next {
         why: String,
         wait: Duration,
     },
-    /// Try the other nodes once, which may have other archive files or the epoch in memory. Waiting is of no
-    /// use, because somebody has to restore the file.
-    FileLost(RawResponse),
+    /// Try the other nodes once. Waiting for this one is of no use, because somebody has to act first.
+    AskOthers(RawResponse),
     /// Wait for a limit that applies on all nodes, and try the same node again.
     Wait {
         why: String,
@@ -79,7 +78,7 @@ impl Client {
         let mut long_read = LongRead::begin(self, request);
 
         loop {
-            let mut file_lost = None;
+            let mut lasting_refusal = None;
             for (node, not_before) in &mut nodes {
                 while *not_before <= elapsed {
                     let attempt = self.attempt_while_available(*node, request, state, &mut give_ups);
@@ -99,8 +98,8 @@ impl Client {
                     };
                     match next {
                         Next::Return(response) => return Ok((*node, response)),
-                        Next::FileLost(response) => {
-                            file_lost = Some((*node, response));
+                        Next::AskOthers(response) => {
+                            lasting_refusal = Some((*node, response));
                             break;
                         }
                         Next::Wait { why, wait } => {
@@ -127,7 +126,7 @@ impl Client {
                     }
                 }
             }
-            if let Some(refusal) = file_lost
+            if let Some(refusal) = lasting_refusal
                 && !state.may_have_taken_effect()
             {
                 return Ok(refusal);
@@ -164,8 +163,12 @@ impl Client {
         let is_busy = matches!(answer.status, 429 | 503);
         let wait = if is_busy { retry_after } else { Duration::ZERO };
 
-        if is_from_node && !is_in_doubt && answer.lost_file().is_some() {
-            return Ok(Next::FileLost(response));
+        // Another node may have the file, or the epoch in memory.
+        let has_lost_file = is_from_node && answer.lost_file().is_some();
+        // Nodes switch to HTTPS one at a time, and the client's other addresses may still be right.
+        let needs_https = answer.code() == "https_required";
+        if !is_in_doubt && (has_lost_file || needs_https) {
+            return Ok(Next::AskOthers(response));
         }
         if is_from_node && matches!(answer.code(), "rate_limited" | "budget_busy") {
             let wait = wait.max(PAUSE);

@@ -255,3 +255,21 @@ async fn a_lost_file_is_a_refusal_once_every_node_has_been_tried() {
     let done = Client::new([first, intact], TIMEOUT).call(0, &write()).await;
     assert!(done.expect("an answer").is_ok());
 }
+
+#[tokio::test]
+async fn a_node_that_requires_https_is_a_refusal_once_every_node_has_been_tried() {
+    let https_required = foreign("400 No", r#"{"error":{"code":"https_required","message":"no"}}"#);
+    let (switched, _) = serving(https_required).await;
+
+    let (plain, _) = serving(reply("200 OK", r#"{"index":1}"#)).await;
+    let unsigned = Client::new([switched.clone(), plain], TIMEOUT);
+    let (plain, _) = scripted(vec![genesis(1), reply("200 OK", r#"{"index":1}"#)]).await;
+    let signed = signing(Client::new([switched.clone(), plain], TIMEOUT));
+    for client in [unsigned, signed] {
+        let done = client.call(0, &write()).await;
+        assert_eq!(done.expect("an answer").body, json!({"index": 1}));
+    }
+
+    let refusal = Client::new([switched], TIMEOUT).call(0, &write()).await;
+    assert_eq!(refusal.expect("a refusal").code(), "https_required");
+}
