@@ -182,6 +182,18 @@ fn founder_and_customer(dir: &Path) -> [Party; 2] {
 }
 
 #[test]
+fn a_renewed_card_names_the_rules_that_every_founder_knows() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let coop = with_card(dir.path(), "coop", 1);
+    remake_card(&coop, "../coop.card", &["--rules", "5"]);
+    coop.ok(&["keys", "genesis", "../coop.card"]);
+
+    remake_card(&coop, "../renewed.card", &["--renew"]);
+    let renewed = fs::read_to_string(dir.path().join("renewed.card")).expect("the card");
+    assert_eq!(Card::parse(&renewed).expect("valid").rules, 5);
+}
+
+#[test]
 fn a_running_client_follows_a_renewal_once_its_customer_has_added_the_card() {
     let dir = tempfile::tempdir().expect("a directory");
     let [coop, shop] = founder_and_customer(dir.path());

@@ -82,14 +82,20 @@ impl MakeCard {
         self.host.is_some() || self.dial_out
     }
 
-    pub(super) fn run(self) -> Result<(), Failure> {
+    pub(super) fn run(mut self) -> Result<(), Failure> {
         let data = &self.data;
         let is_member = identity::genesis_path(data).exists();
-        if is_member && (!self.is_certified() || !identity::load_genesis(data)?.is_joint()) {
-            return Err(at(data)(
-                "already belongs to a cluster; name a new directory with --data",
-            ));
+        if is_member {
+            let genesis = identity::load_genesis(data)?;
+            if !self.is_certified() || !genesis.is_joint() {
+                return Err(at(data)(
+                    "already belongs to a cluster; name a new directory with --data",
+                ));
+            }
+            // The parties that haven't upgraded yet would refuse a card that names newer rules.
+            self.rules = genesis.founding_rules();
         }
+
         let (api, peer) = match &self.host {
             Some(host) => (
                 format!("https://{host}:{}", self.api_port),
