@@ -29,8 +29,14 @@ enum Next {
         why: String,
         wait: Duration,
     },
-    /// Try the other nodes once. Waiting for this one is of no use, because somebody has to act first.
-    AskOthers(RawResponse),
+    /// Try the other nodes once, which may have other archive files or the epoch in memory. Waiting is of no
+    /// use, because somebody has to restore the file.
+    FileLost(RawResponse),
+    /// Go on without this node. Nodes switch to HTTPS one at a time, so the other addresses may still be right.
+    NeedsHttps {
+        why: String,
+        refusal: RawResponse,
+    },
     /// Wait for a limit that applies on all nodes, and try the same node again.
     Wait {
         why: String,
@@ -71,6 +77,7 @@ impl Client {
             Vec::from_iter((0..self.len()).map(|step| ((first + step) % self.len(), Duration::ZERO)));
         nodes.sort_by_cached_key(|(node, _)| self.nodes[*node].avoided_since());
         let mut give_ups = 0;
+        let mut usable_nodes = self.len();
         let mut elapsed = Duration::ZERO;
         // The nodes whose last attempt got a response, with that response. It says more than another node's
         // silence.
@@ -78,7 +85,7 @@ impl Client {
         let mut long_read = LongRead::begin(self, request);
 
         loop {
-            let mut lasting_refusal = None;
+            let mut file_lost = None;
             for (node, not_before) in &mut nodes {
                 while *not_before <= elapsed {
                     let attempt = self.attempt_while_available(*node, request, state, &mut give_ups);
@@ -98,9 +105,18 @@ impl Client {
                     };
                     match next {
                         Next::Return(response) => return Ok((*node, response)),
-                        Next::AskOthers(response) => {
-                            lasting_refusal = Some((*node, response));
+                        Next::FileLost(response) => {
+                            file_lost = Some((*node, response));
                             break;
+                        }
+                        Next::NeedsHttps { why, refusal } => {
+                            usable_nodes -= 1;
+                            if usable_nodes == 0 {
+                                return Ok((*node, refusal));
+                            }
+
+                            explanations.insert(*node, why);
+                            *not_before = Duration::MAX;
                         }
                         Next::Wait { why, wait } => {
                             self.report_if_long(elapsed + wait, &why);
@@ -126,7 +142,7 @@ impl Client {
                     }
                 }
             }
-            if let Some(refusal) = lasting_refusal
+            if let Some(refusal) = file_lost
                 && !state.may_have_taken_effect()
             {
                 return Ok(refusal);
@@ -163,12 +179,14 @@ impl Client {
         let is_busy = matches!(answer.status, 429 | 503);
         let wait = if is_busy { retry_after } else { Duration::ZERO };
 
-        // Another node may have the file, or the epoch in memory.
-        let has_lost_file = is_from_node && answer.lost_file().is_some();
-        // Nodes switch to HTTPS one at a time, and the client's other addresses may still be right.
-        let needs_https = answer.code() == "https_required";
-        if !is_in_doubt && (has_lost_file || needs_https) {
-            return Ok(Next::AskOthers(response));
+        if is_from_node && !is_in_doubt && answer.lost_file().is_some() {
+            return Ok(Next::FileLost(response));
+        }
+        if !is_in_doubt && answer.code() == "https_required" {
+            return Ok(Next::NeedsHttps {
+                why,
+                refusal: response,
+            });
         }
         if is_from_node && matches!(answer.code(), "rate_limited" | "budget_busy") {
             let wait = wait.max(PAUSE);

@@ -257,19 +257,22 @@ async fn a_lost_file_is_a_refusal_once_every_node_has_been_tried() {
 }
 
 #[tokio::test]
-async fn a_node_that_requires_https_is_a_refusal_once_every_node_has_been_tried() {
+async fn a_node_that_requires_https_is_a_refusal_once_every_node_has_said_so() {
     let https_required = foreign("400 No", r#"{"error":{"code":"https_required","message":"no"}}"#);
     let (switched, _) = serving(https_required).await;
 
-    let (plain, _) = serving(reply("200 OK", r#"{"index":1}"#)).await;
+    let electing = refusal(503, "no_leader");
+    let responses = vec![electing.clone(), electing, reply("200 OK", r#"{"index":1}"#)];
+    let (plain, _) = scripted(responses.clone()).await;
     let unsigned = Client::new([switched.clone(), plain], TIMEOUT);
-    let (plain, _) = scripted(vec![genesis(1), reply("200 OK", r#"{"index":1}"#)]).await;
+    let (plain, _) = scripted([vec![genesis(1)], responses].concat()).await;
     let signed = signing(Client::new([switched.clone(), plain], TIMEOUT));
     for client in [unsigned, signed] {
         let done = client.call(0, &write()).await;
         assert_eq!(done.expect("an answer").body, json!({"index": 1}));
     }
 
-    let refusal = Client::new([switched], TIMEOUT).call(0, &write()).await;
-    assert_eq!(refusal.expect("a refusal").code(), "https_required");
+    let all_switched = Client::new([switched.clone(), switched], TIMEOUT);
+    let refused = all_switched.call(0, &write()).await;
+    assert_eq!(refused.expect("a refusal").code(), "https_required");
 }
