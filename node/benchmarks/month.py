@@ -99,6 +99,12 @@ class Cluster:
             ticks += int(fields[11]) + int(fields[12])
         return ticks / os.sysconf("SC_CLK_TCK")
 
+    def peak_memory_mib(self) -> int:
+        """The most memory that any node has had so far."""
+        statuses = "".join(Path(f"/proc/{node.pid}/status").read_text() for node in self.nodes)
+        peaks_kib = re.findall(r"^VmHWM:\s*(\d+)", statuses, re.MULTILINE)
+        return max(map(int, peaks_kib)) // 1024
+
     def log_entries(self) -> int:
         return int(json.loads(self.sign(SELLER, "call cluster.status"))["applied"])
 
@@ -177,7 +183,7 @@ def measure(month: Month) -> None:
     steps: dict[str, Callable[[], None]] = {f"import {party}": partial(month.import_file, party) for party in PARTIES}
     steps["correct a price"] = month.correct_price
 
-    print(f"{'step':16}{'seconds':>9}{'CPU-s':>8}{'log entries':>13}{'archive files':>15}")
+    print(f"{'step':16}{'seconds':>9}{'CPU-s':>8}{'log entries':>13}{'archive files':>15}{'peak MiB':>10}")
     for name, step in steps.items():
         began = time.monotonic()
         cpu_before = cluster.cpu_seconds()
@@ -188,7 +194,8 @@ def measure(month: Month) -> None:
         seconds = time.monotonic() - began
         cpu = cluster.cpu_seconds() - cpu_before
         entries = cluster.log_entries() - entries_before
-        print(f"{name:16}{seconds:9.1f}{cpu:8.1f}{entries:13}{cluster.archive_files():15}", flush=True)
+        sizes = f"{cluster.archive_files():15}{cluster.peak_memory_mib():10}"
+        print(f"{name:16}{seconds:9.1f}{cpu:8.1f}{entries:13}{sizes}", flush=True)
 
 
 def main() -> None:
