@@ -8,7 +8,7 @@
 //! `routes` has the handlers, `wire` the response bodies that they share, and `http` the plumbing. `openapi`
 //! serves the document that a test generates from the route table. Where reads are private, `guard` checks
 //! each route's scope and `reader` says what a key may see. In a development cluster, `guard` admits only the
-//! owner. The API reaches the node only through [`backend`].
+//! owner. The API reaches the node only through [`crate::backend`].
 //!
 //! Invariants: every response carries the ledger's time (`GridSeal-Now`, and `now` in errors); a write
 //! returns after it was applied on this node, or with an error that says whether it may still take effect; a
