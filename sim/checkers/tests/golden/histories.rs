@@ -8,10 +8,10 @@ use checkers::oracle::model::{self, Oracle, Statement};
 use ledger::invariant::InvariantChecker;
 use ledger::model::roster::{Row, roster_id};
 use ledger::state::rules_version::NEWEST;
-use ledger::{Action, AssetId, Body, Ledger, Outcome, RosterBatch};
+use ledger::{Action, Applied, AssetId, Body, Ledger, Outcome, RosterBatch};
 use loggen::{ActionGenerator, Rng};
 
-use super::common::{Cluster, public, script};
+use super::common::{ADMIN, Cluster, key, node_key, public, script};
 use super::log::Compared;
 use super::product::{Product, to_oracle_statement};
 
@@ -63,7 +63,10 @@ fn run(seed: u64, seen: &mut Seen) {
     let mut lines: Vec<String> = Vec::new();
     for number in 0..ACTIONS {
         if adopts == Some(number) {
-            cluster.adopt(if seed.is_multiple_of(2) { NEWEST } else { 2 });
+            let applied = adopt(&mut cluster, if seed.is_multiple_of(2) { NEWEST } else { 2 });
+            invariants
+                .observe(&cluster.ledger, &applied)
+                .expect("nothing is booked");
             generator.rules = cluster.ledger.rules();
             lines.push(format!("rules {}", generator.rules));
         }
@@ -103,6 +106,18 @@ fn run(seed: u64, seen: &mut Seen) {
     seen.note("upstream_checked", invariants.upstreams_checked() > 0);
     compared.book.oracle.seals.iter().for_each(|seal| seen.seal(seal));
     assert_same_final_state(&compared.ledger.0, &compared.book.oracle, &lines);
+}
+
+/// Adopts rules in one entry, which the invariants need: they decide which epochs count against a lifetime cap.
+fn adopt(cluster: &mut Cluster, rules: u32) -> Applied {
+    let mut envelopes = Vec::from_iter(
+        (1..=3).map(|node| cluster.signed(&node_key(node), Action::KnowRules { node, rules })),
+    );
+    envelopes.push(cluster.signed(&key(ADMIN), Action::AdoptRules { rules }));
+
+    let applied = cluster.apply(Body::Envelopes { envelopes });
+    assert_eq!(cluster.ledger.rules(), rules);
+    applied
 }
 
 fn assert_same_final_state(ledger: &Ledger, oracle: &Oracle, lines: &[String]) {
