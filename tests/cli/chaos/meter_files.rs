@@ -58,7 +58,11 @@ fn bill_after_import(folder: &Path, day: &str) -> String {
         &[],
     );
     run("import --seal", &[&solar, &sawmill]);
-    run(&format!("bill sawmill --from {day} --to {day} --wait"), &[])
+    // With only one day of the plant, a bill can't tell its night from a gap.
+    run(
+        &format!("bill sawmill --from {day} --to {day} --wait --accept missing-values"),
+        &[],
+    )
 }
 
 fn check_day(day: &str, hours: &[i64]) {
