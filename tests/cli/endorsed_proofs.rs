@@ -39,7 +39,10 @@ fn a_seals_proof_links_a_new_key_to_the_genesis_and_nothing_else_does() {
             .args(options);
         crate::common::Output::from(command.output().expect("the binary runs"))
     };
-    assert_says(uninstalled(&[]), 1, &["/gridseal member endorse`"]);
+    // A path with a space is quoted.
+    let mut printed = uninstalled(&[]);
+    printed.stderr = printed.stderr.replace('\'', "");
+    assert_says(printed, 1, &["/gridseal member endorse`"]);
     let report = uninstalled(&["--json"]).stdout;
     assert!(report.contains("`gridseal member endorse`"), "{report}");
 
