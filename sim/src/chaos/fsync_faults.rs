@@ -9,8 +9,10 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::Instant;
 
 use super::layout::Layout;
+use crate::search::child::wait_or_kill;
 
 const ATTACH_TIMEOUT: Duration = Duration::from_secs(30);
+const DETACH_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// An strace process that is attached to a node. It detaches when it is dropped.
 #[derive(Debug)]
@@ -105,7 +107,9 @@ impl Strace {
         // traced process.
         if let Ok(None) = self.strace.try_wait() {
             let _ = kill_process(Pid::from_child(&self.strace), Signal::TERM);
-            let _ = self.strace.wait();
+            // If the node is just exiting, strace can wait forever for its main thread, which can't end before
+            // strace has reaped the other threads. Killing strace releases them.
+            let _ = wait_or_kill(&mut self.strace, DETACH_TIMEOUT);
         }
     }
 }
@@ -114,5 +118,33 @@ impl Drop for Strace {
     fn drop(&mut self) {
         self.detach();
         let _ = fs::remove_file(&self.trace_file);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read;
+
+    use super::*;
+
+    #[test]
+    fn a_tracer_that_never_detaches_is_killed_and_its_trace_counts() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let trace_file = folder.path().join("node-1.strace");
+        let trace = "7 fdatasync(13) = -1 EIO (Input/output error) (INJECTED)\n";
+        fs::write(&trace_file, trace).expect("a trace");
+
+        let mut strace = Command::new("sh")
+            .args(["-c", "trap '' TERM; echo; exec cat"])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("a shell");
+        let _open_input = strace.stdin.take();
+        let mut output = strace.stdout.take().expect("a pipe");
+        output.read_exact(&mut [0]).expect("SIGTERM is ignored now");
+
+        assert!(Strace { strace, trace_file }.finish());
+        assert_eq!(output.read(&mut [0]).expect("the end of the output"), 0);
     }
 }

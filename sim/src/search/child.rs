@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::{self, Read as _};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 use checkers::Checker;
@@ -204,23 +204,7 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
     };
     let stdout = read(child.stdout.take().map(|pipe| Box::new(pipe) as _));
     let stderr = read(child.stderr.take().map(|pipe| Box::new(pipe) as _));
-    let mut waited = Duration::ZERO;
-    let exit_status = loop {
-        if let Some(status) = child.try_wait()? {
-            break Some(status);
-        }
-        if waited >= limit {
-            child.kill()?;
-            child.wait()?;
-            break None;
-        }
-        #[expect(
-            clippy::disallowed_methods,
-            reason = "a child process in wall time: std can't wait for one with a limit"
-        )]
-        std::thread::sleep(POLL_INTERVAL);
-        waited += POLL_INTERVAL;
-    };
+    let exit_status = wait_or_kill(&mut child, limit)?;
     let stdout = stdout.join().unwrap_or_default();
     let stderr = stderr.join().unwrap_or_default();
     if let Some(outcome) = stdout
@@ -289,6 +273,28 @@ pub(crate) fn each<I: Send, T: Send>(
         }
     });
     done.into_inner().into_values().collect()
+}
+
+/// Waits for a process to exit. After `limit` it kills the process, and returns `None`.
+pub(crate) fn wait_or_kill(child: &mut Child, limit: Duration) -> io::Result<Option<ExitStatus>> {
+    let mut waited = Duration::ZERO;
+    loop {
+        if let Some(status) = child.try_wait()? {
+            return Ok(Some(status));
+        }
+        if waited >= limit {
+            child.kill()?;
+            child.wait()?;
+            return Ok(None);
+        }
+
+        #[expect(
+            clippy::disallowed_methods,
+            reason = "a child process in wall time: std can't wait for one with a limit"
+        )]
+        std::thread::sleep(POLL_INTERVAL);
+        waited += POLL_INTERVAL;
+    }
 }
 
 #[cfg(test)]
