@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use calls::idempotency::random_key;
-use calls::refusals;
 use causes::{Failure, printed};
 use clap::{Args, Subcommand};
 use gridseal_client::{ApiRequest, ApiResponse, Client};
@@ -11,6 +9,8 @@ use ledger::{AssetId, Role};
 use protocol::Call as _;
 use protocol::request::asset;
 use protocol::response::books::asset::Asset;
+use session::idempotency::random_key;
+use session::refusals;
 use terminal::text;
 
 use super::printed_commands::quoted;

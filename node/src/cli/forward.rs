@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use ::causes::Failure;
 use admin::plain_text;
-use calls::refusals;
 use clap::Args;
 use config::Exposure;
 use forward::Config;
 use ledger::Role;
+use session::refusals;
 use terminal::causes;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;

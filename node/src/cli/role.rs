@@ -8,7 +8,6 @@ use std::time::Duration;
 use ::causes::{Accepted, Cause as _, Failure, printed};
 use admin::cluster_file;
 use admin::grants::{self, KeptGrant, Revocation};
-use calls::idempotency::random_key;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use config::identity::{self, key_x};
@@ -21,6 +20,7 @@ use protocol::input::ids::normalized;
 use protocol::input::{Json, parse};
 use protocol::request::access;
 use protocol::response::books::write::Pending;
+use session::idempotency::random_key;
 use terminal::{causes, outln, text};
 
 use super::printed_commands::quoted;

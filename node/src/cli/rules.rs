@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use admin::adoption::adopt;
 use admin::signing;
-use calls::leader;
-use calls::rules::{hint, known};
 use causes::Failure;
 use clap::{Args, Subcommand};
 use protocol::response::books::write;
+use session::leader;
+use session::rules::{hint, known};
 use terminal::{outln, text};
 
 use super::support::admin_options::AdminOptions;

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use calls::{held, idempotency, refusals, sealing};
 use causes::Failure;
 use clap::Args;
 use gridseal_client::{ApiRequest, Client};
@@ -13,6 +12,7 @@ use protocol::request::balancing::DueForCaps;
 use protocol::request::{asset, cluster};
 use protocol::response::books::seal::{EpochResult, Held};
 use protocol::response::node::status::Status;
+use session::{held, idempotency, refusals, sealing};
 use terminal::progress::Progress;
 use terminal::{outln, text};
 

@@ -1,10 +1,10 @@
 //! Reads dates as `bill` does, and shows epochs as local times.
 
-use calls::epoch_clock::{EpochClock, LAST};
 use causes::Failure;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use proofs::bill::Period;
+use session::epoch_clock::{EpochClock, LAST};
 
 /// A cluster's epochs in the user's time zone.
 pub struct Calendar {

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use calls::ppas;
 use causes::Failure;
 use formatting::shell_word as quoted;
 use protocol::response::books::ppa::Ppa;
+use session::ppas;
 
 use crate::session::Session;
 

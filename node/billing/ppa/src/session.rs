@@ -1,8 +1,5 @@
 //! What all writes share: their date, the key's roles, sending, and the advice on signatures.
 
-use calls::epoch_clock::EpochClock;
-use calls::idempotency::random_key;
-use calls::refusals;
 use causes::{Command, Failure, printed};
 use formatting::shell_word as quoted;
 use gridseal_client::{ApiRequest, ApiResponse, Client, missing_in_words};
@@ -15,6 +12,9 @@ use protocol::response::books::ppa::Ppa;
 use protocol::response::books::write::Pending;
 use protocol::review::years_around;
 use serde_json::json;
+use session::epoch_clock::EpochClock;
+use session::idempotency::random_key;
+use session::refusals;
 use terminal::text::{self, say};
 
 use crate::booked::Booked;

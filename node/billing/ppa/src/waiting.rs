@@ -1,6 +1,5 @@
 //! Reads the requests about PPAs that wait for signatures, and describes them.
 
-use calls::pending::action as decode_action;
 use causes::Failure;
 use formatting::shell_word as quoted;
 use gridseal_client::{Client, missing_in_words};
@@ -10,6 +9,7 @@ use protocol::request::access::Pending;
 use protocol::response::books::ppa::Ppa;
 use protocol::response::books::write::Missing;
 use serde_json::json;
+use session::pending::action as decode_action;
 use terminal::{cents, kwh};
 
 use crate::calendar::Calendar;

@@ -1,6 +1,5 @@
 //! Says why a bill can't be sent yet, and what the user can do about it.
 
-use calls::{certificate, held, seal_right};
 use causes::{Command, Message, Remedy, Report, message};
 use gridseal_client::Client;
 use ledger::NodeId;
@@ -11,6 +10,7 @@ use protocol::request::{audit, cluster};
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
 use serde::Serialize;
+use session::{certificate, held, seal_right};
 use terminal::text;
 
 use super::{swapped_parties, wrong_direction};

@@ -11,14 +11,14 @@ use std::time::Duration;
 
 use ::causes::{Accepted, Cause as _, Failure, Report};
 use books::bills::{self, NewBill, SaveOptions, Sent, SentError};
-use calls::bill::{Fetched, fetch};
-use calls::refusals;
 use clap::Args;
 use gridseal_client::Client;
 use jiff::tz::TimeZone;
 use ledger::Role;
 use proofs::bill::{Bill, Cause, Format, Invalid, Period, Proof, Since, Unconfirmed};
 use protocol::request::{balancing, cluster};
+use session::bill::{Fetched, fetch};
+use session::refusals;
 use terminal::{causes, output, text};
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;

@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use books::bills::{self, Findings, Reconciliation, Sent, Source};
-use calls::bill::fetch;
-use calls::seal_right;
 use causes::Failure;
 use gridseal_client::Client;
 use proofs::bill::{Bill, Period, Proof};
+use session::bill::fetch;
+use session::seal_right;
 use terminal::text;
 
 use super::wording::Wording;

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use calls::{ppas, seal_right};
 use causes::{Command, Remedy, Report};
 use formatting::short_decimal;
 use gridseal_client::Client;
@@ -12,6 +11,7 @@ use ppa::rights::KeyRights;
 use proofs::bill::{Kind, Proof, is_of_community};
 use proofs::epoch_text;
 use protocol::response::books::ppa::{Ppa, Version};
+use session::{ppas, seal_right};
 
 /// An id has at most 128 characters, and the new one needs room for its number and for those of versions.
 const MAX_STEM_CHARS: usize = 116;

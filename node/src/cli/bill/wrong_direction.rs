@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use calls::{ppas, seal_right};
 use causes::{Command, Remedy, Report};
 use formatting::short_decimal;
 use gridseal_client::Client;
 use proofs::bill::{Cause, Kind, Proof};
 use proofs::epoch_text;
 use protocol::request::balancing::Metered;
+use session::{ppas, seal_right};
 
 /// The most epochs that `balancing.metered` takes.
 const MAX_EPOCHS_PER_READ: usize = 64;

@@ -6,10 +6,6 @@ mod wording;
 use std::iter::once;
 use std::time::Duration;
 
-use booking::lookup::{Lookup, new_meters};
-use calls::epoch_clock::EpochClock;
-use calls::wait_notice::noting_missing_leader;
-use calls::{idempotency, refusals, seal_right, sealing};
 use causes::Failure;
 use clap::{ArgGroup, Args};
 use formatting::quantity;
@@ -24,7 +20,11 @@ use protocol::request::balancing::{SetSettlement, SetSettlements};
 use protocol::request::cluster;
 use protocol::request::metering::LastReading;
 use protocol::response::books::write::SetMany;
+use session::epoch_clock::EpochClock;
+use session::wait_notice::noting_missing_leader;
+use session::{idempotency, refusals, seal_right, sealing};
 use terminal::{outln, text};
+use upload::lookup::{Lookup, new_meters};
 
 use super::printed_commands::quoted;
 use super::support::id::parse_id;

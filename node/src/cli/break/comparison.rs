@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use calls::poll::Poll;
-use calls::{certificate, leader};
 use causes::Failure;
 use gridseal_client::Client;
 use protocol::request;
@@ -11,6 +9,8 @@ use protocol::response::node::certificate::named;
 use protocol::response::node::cluster::Nodes;
 use protocol::response::node::status::Status;
 use server::fault_injection::{FaultKind, FaultState};
+use session::poll::Poll;
+use session::{certificate, leader};
 use terminal::outln;
 
 use super::{POLL_INTERVAL, TIMEOUT, faulty_nodes};

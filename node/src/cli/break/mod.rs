@@ -8,8 +8,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use admin::reachability;
-use calls::leader;
-use calls::poll::Poll;
 use causes::{Command, Failure, printed};
 use clap::Args;
 use gridseal_client::{ApiRequest, Client};
@@ -18,6 +16,8 @@ use protocol::response::node::certificate::named;
 use serde_json::json;
 use server::fault_injection::wire::{FaultReport, Injection};
 use server::fault_injection::{FaultKind, FaultState};
+use session::leader;
+use session::poll::Poll;
 use terminal::outln;
 
 use self::word::Word;

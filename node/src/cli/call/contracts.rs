@@ -1,7 +1,6 @@
 //! Shows the notes on writes to contracts. A node sees only the action of a signed request, so the rest of it
 //! is reviewed here.
 
-use calls::ppas;
 use causes::{Command, Message, complete};
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use protocol::Call as _;
@@ -10,6 +9,7 @@ use protocol::request::{contract, meritorder};
 use protocol::response::books::contract::Contract;
 use protocol::review::{SentContracts, boundary_note};
 use serde::Deserialize as _;
+use session::ppas;
 
 use super::write_notes::{fetch_clock, items};
 

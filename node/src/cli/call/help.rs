@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use super::parameters::units;
 use causes::{Command, printed};
-use parameters::units;
 use protocol::input::suggest::nearest;
 use protocol::request;
 use protocol::spec::Param;

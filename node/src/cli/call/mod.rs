@@ -3,6 +3,7 @@
 mod contracts;
 mod help;
 mod labels;
+mod parameters;
 mod pipe;
 mod write_notes;
 
@@ -14,13 +15,9 @@ use ::causes::{Accepted, Cause as _, Failure, printed};
 use admin::grants::{KeptGrant, Revocation};
 use admin::reachability::check_listening;
 use admin::signing::BACKUP_WARNING;
-use calls::epoch_clock::EpochClock;
-use calls::idempotency::random_key;
-use calls::wait_notice::with_notices;
 use clap::Args;
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use hyper::body::Bytes;
-use parameters::{local_times, numbers, units};
 use protocol::request;
 use protocol::response::books::metering::{CounterReading, Ignored};
 use protocol::response::books::write::Written;
@@ -28,9 +25,13 @@ use protocol::spec::Access;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 use server::api;
+use session::epoch_clock::EpochClock;
+use session::idempotency::random_key;
+use session::wait_notice::with_notices;
 use terminal::help::fitted;
 use terminal::{causes, output, text};
 
+use self::parameters::{local_times, numbers, units};
 use super::support::client::{Credentials, addresses, print};
 
 /// The default number of seconds to keep retrying.
@@ -143,7 +144,7 @@ impl Call {
                 check_listening(&nodes).await?;
             }
             let client = self.credentials.client(nodes.clone(), call_timeout)?;
-            let zone = calls::zone::of_cluster(&client).await?;
+            let zone = session::zone::of_cluster(&client).await?;
             local_times::localize(&action, &mut self.parameters, &zone).map_err(Failure::Usage)?;
         }
         let is_repeatable = (self.idempotency_key.is_some() || no_file.is_some()) && !api::reads(&action);

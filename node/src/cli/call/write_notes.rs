@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use calls::epoch_clock::EpochClock;
+use super::parameters::numbers;
 use gridseal_client::{ApiRequest, ApiResponse, Client, simulated_nodes};
-use parameters::numbers;
 use proofs::epoch_text;
 use protocol::request;
 use protocol::response::books::write::Written;
 use protocol::spec::Access;
 use serde_json::Value;
 use server::base::seams::{Clock as _, SystemClock};
+use session::epoch_clock::EpochClock;
 use tokio::time::timeout;
 
 /// How long the command waits for the epoch length, which it needs only for a warning.

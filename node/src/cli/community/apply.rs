@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use causes::Failure;
 use clap::Args;
+use community_manager::apply::{conflict, execute};
+use community_manager::plan::Comparison;
+use community_manager::session::FILE;
 use ledger::Role;
-use operation::apply::{conflict, execute};
-use operation::plan::Comparison;
-use operation::session::FILE;
 use terminal::text::say;
 
 use super::target::Target;

@@ -5,20 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use booking::certification;
-use booking::run::Booking;
-use booking::sources::Sources;
-use booking::survey::{self, Survey};
-use calls::seal_right::{self, Sealer};
 use causes::Failure;
 use clap::Args;
+use community_manager::import::directions::Directions;
+use community_manager::import::{Community, current_epoch, sealed_before};
+use community_manager::session::FILE;
 use import::{Files, tidy};
 use ledger::Role;
 use meters::{Clock, Layout};
-use operation::import::directions::Directions;
-use operation::import::{Community, current_epoch, sealed_before};
-use operation::session::FILE;
+use session::seal_right::{self, Sealer};
 use terminal::{outln, text, thousands};
+use upload::certification;
+use upload::run::Booking;
+use upload::sources::Sources;
+use upload::survey::{self, Survey};
 
 use super::target::Target;
 use crate::cli::support::client;

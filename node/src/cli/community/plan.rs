@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use causes::Failure;
 use clap::Args;
+use community_manager::directions;
+use community_manager::plan::{Comparison, command};
+use community_manager::session::FILE;
 use ledger::Role;
-use operation::directions;
-use operation::plan::{Comparison, command};
-use operation::session::FILE;
 use terminal::text::{self, say};
 
 use super::target::Target;

@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::time::Duration;
 
-use calls::{refusals, rules, totals};
 use causes::Failure;
 use clap::Args;
+use community_manager::session::{Session, ids};
 use ledger::Role;
-use operation::session::{Session, ids};
 use protocol::request::cluster;
+use session::{refusals, rules, totals};
 use study::Operation;
 
 use crate::cli::support::client::Connection;

@@ -1,12 +1,5 @@
 //! `gridseal import --clear`: sets a meter's totals in a period to 0.
 
-use booking::EPOCH_MS;
-use booking::approval::Remainder;
-use booking::lookup::{Lookup, batches, new_meters};
-use booking::sending::Sender;
-use booking::wording::values;
-use calls::epoch_clock::{EpochClock, LAST};
-use calls::seal_right;
 use causes::Failure;
 use clap::{ArgGroup, Args};
 use gridseal_client::Client;
@@ -17,8 +10,15 @@ use meters::Clock;
 use proofs::bill::Period;
 use protocol::id_text::quoted_id;
 use serde_json::json;
+use session::epoch_clock::{EpochClock, LAST};
+use session::seal_right;
 use terminal::progress::Progress;
 use terminal::{outln, text, thousands};
+use upload::EPOCH_MS;
+use upload::approval::Remainder;
+use upload::lookup::{Lookup, batches, new_meters};
+use upload::sending::Sender;
+use upload::wording::values;
 
 use crate::cli::support::client;
 use crate::cli::support::period::check_epoch_numbers;

@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 
 use ::causes::Failure;
-use booking::consent::Consent;
-use booking::reading::{name, read};
-use booking::sources::Sources;
-use booking::wording;
 use import::{Counts, Findings, Overruled};
 use meters::{Draft, Layout, Value};
 use terminal::{causes, output, text};
+use upload::consent::Consent;
+use upload::reading::{name, read};
+use upload::sources::Sources;
+use upload::wording;
 
 use super::figures::Preview;
 

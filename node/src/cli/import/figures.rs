@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use booking::energy::Energy;
 use meters::{Clock, Value};
 use proofs::table;
+use upload::energy::Energy;
 
 /// The number of series in the table of a dry run.
 const MAX_SHOWN: usize = 20;

@@ -7,17 +7,17 @@ mod save_layout;
 
 use std::path::PathBuf;
 
-use booking::lookup;
-use booking::run::Booking;
-use booking::sources::Sources;
-use booking::survey::{self, Survey};
-use calls::{refusals, seal_right, zone};
 use causes::Failure;
 use clap::Args;
 use gridseal_client::Client;
 use import::Files;
 use ledger::Role;
+use session::{refusals, seal_right, zone};
 use terminal::{outln, text, thousands};
+use upload::lookup;
+use upload::run::Booking;
+use upload::sources::Sources;
+use upload::survey::{self, Survey};
 
 use self::figures::Preview;
 use super::support::client::{self, Credentials};

@@ -3,10 +3,10 @@
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 
-use booking::reading::{name, read};
 use causes::Failure;
 use meters::{Clock, Draft, Layout, Reason, Report, Value};
 use terminal::{outln, text};
+use upload::reading::{name, read};
 
 use super::figures::Profiles;
 

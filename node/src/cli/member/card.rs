@@ -11,7 +11,6 @@ use admin::member_files::MemberFiles;
 use admin::members::TIMEOUT;
 use admin::members::admission::{check_members, is_admin, missing_admins};
 use admin::{cards, dial_out, local_nodes, reachability, signing};
-use calls::leader;
 use causes::{Command, Failure, at, printed};
 use config::identity::card::{Card, SignedCard};
 use config::identity::{self, key_x};
@@ -19,6 +18,7 @@ use gridseal_client::Client;
 use ledger::{Action, Genesis, NodeId};
 use protocol::response::node::status::Status;
 use serde_json::json;
+use session::leader;
 use terminal::{errln, outln};
 
 use crate::cli::support::admin_options::AdminOptions;

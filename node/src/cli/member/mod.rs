@@ -15,7 +15,6 @@ use admin::members::change::{
 };
 use admin::members::orders::{lead, order};
 use admin::{dial_out, local_nodes, signing};
-use calls::leader;
 use causes::Failure;
 use clap::{Args, Subcommand};
 use config::identity::{self, parse_key_x};
@@ -24,6 +23,7 @@ use gridseal_client::Client;
 use proofs::table;
 use serde_json::json;
 use server::runtime::admin_command::AdminTask;
+use session::leader;
 use terminal::{errln, outln, text};
 
 use super::support::admin_options::AdminOptions;

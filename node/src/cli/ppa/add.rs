@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-use calls::ppas;
 use causes::{Command, Failure, printed};
 use clap::Args;
 use formatting::quantity;
@@ -17,6 +16,7 @@ use protocol::Call as _;
 use protocol::request::contract::{self, Priority};
 use protocol::response::books::contract::{Offer, WrittenContract};
 use protocol::response::books::ppa::{Ppa, Version};
+use session::ppas;
 use terminal::text::{self, say};
 use terminal::{cents, kwh};
 

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use calls::epoch_clock::EpochClock;
-use calls::{ppas, refusals};
 use causes::{Command, Failure, printed};
 use clap::Args;
 use gridseal_client::Client;
@@ -19,6 +17,8 @@ use ppa::wording::names;
 use proofs::table;
 use protocol::request::{access, asset};
 use protocol::response::books::ppa::{Ppa, Version};
+use session::epoch_clock::EpochClock;
+use session::{ppas, refusals};
 use terminal::text::{self, say};
 use terminal::{cents, kwh, outln};
 

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use calls::refusals;
 use causes::Failure;
 use clap::Args;
 use ledger::Role;
 use ppa::session::Session;
+use session::refusals;
 
 use crate::cli::support::client::Connection;
 use crate::cli::support::zone::ZoneOption;

@@ -1,6 +1,5 @@
 //! `gridseal ppa order`: sets the merit order of a seller's sales.
 
-use calls::ppas;
 use causes::{Command, Failure, printed};
 use clap::Args;
 use ppa::booked::Booked;
@@ -13,6 +12,7 @@ use protocol::Call as _;
 use protocol::request::meritorder::Set;
 use protocol::response::books::contract::Contract;
 use protocol::response::books::ppa::Ppa;
+use session::ppas;
 use terminal::text::say;
 
 use super::options::Options;

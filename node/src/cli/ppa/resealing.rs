@@ -2,12 +2,12 @@
 
 use std::ops::Range;
 
-use calls::seal_right;
 use ppa::booked::Booked;
 use ppa::session::Session;
 use proofs::bill::MOST_EPOCHS;
 use proofs::epoch_text;
 use protocol::response::books::contract::ContractFields;
+use session::seal_right;
 use terminal::text::say;
 
 /// Advises on a PPA whose terms have changed in these epochs. Returns whether that may change a bill.

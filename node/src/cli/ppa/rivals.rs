@@ -1,10 +1,10 @@
 //! Warns that a waiting change shows its price to the third parties who must approve it.
 
-use calls::ppas;
 use ppa::session::Session;
 use ppa::wording::names;
 use protocol::response::books::ppa::Ppa;
 use protocol::response::books::write::Pending;
+use session::ppas;
 use terminal::cents;
 use terminal::text::say;
 

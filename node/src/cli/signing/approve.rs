@@ -4,13 +4,13 @@
 use ::causes::{Accepted, Cause as _, Failure, printed};
 use admin::grants::{KeptGrant, Revocation};
 use admin::signing::BACKUP_WARNING;
-use calls::{pending, refusals};
 use clap::Args;
 use gridseal_client::Client;
 use ledger::{Action, Digest, Role};
 use protocol::request;
 use protocol::response::books::write::{Pending, Written};
 use server::api::{details, summary, summary_epochs};
+use session::{pending, refusals};
 use terminal::{causes, text};
 
 use super::context::Calendar;

@@ -9,10 +9,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use admin::reachability;
-use calls::refusals;
 use causes::Failure;
 use clap::Args;
 use gridseal_client::Client;
+use session::refusals;
 use terminal::outln;
 
 use super::support::client::{self, Credentials};

@@ -1,6 +1,5 @@
 //! `gridseal pending`: what waits for a key's signature.
 
-use calls::pending;
 use causes::{Command, Failure};
 use clap::Args;
 use config::identity::key_x;
@@ -10,6 +9,7 @@ use protocol::response::books::contract::Contract;
 use protocol::response::node::pending::{Waiting, WaitingAction, WaitingSeal};
 use serde_json::json;
 use server::api::{quoted_id, summary, summary_epochs};
+use session::pending;
 use terminal::text;
 
 use super::context::Calendar;

@@ -1,11 +1,11 @@
 //! Checks what a node shows against its digest, so that a signature covers exactly what was displayed.
 
-use calls::pending::mismatch;
 use causes::Failure;
 use ledger::model::contract::{Delivery, Direction, Terms, WHOLE_SHARE};
 use ledger::{Digest, Epoch, MicroCurrency, Wh};
 use protocol::response::books::contract::{Contract, ContractFields, Offer};
 use server::api::{quoted_id, terms_in_words};
+use session::pending::mismatch;
 
 /// A proposed contract whose digest was computed here.
 #[derive(Debug)]
@@ -91,9 +91,9 @@ fn terms(shown: &ContractFields) -> Option<Terms> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use calls::pending::action;
     use ledger::crypto::jws::base64url;
     use serde_json::{Value, json};
+    use session::pending::action;
 
     fn vector(name: &str) -> Value {
         let all = include_str!("../../../../tests/vectors/signing/actions.json");

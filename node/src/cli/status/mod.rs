@@ -13,9 +13,6 @@ use admin::status::report::{Report, statuses};
 use admin::status::targets::{Targets, nodes_beyond};
 use admin::status::{links, tls_rollout};
 use admin::{cluster_file, reachability};
-use calls::poll::Poll;
-use calls::wait_notice::WaitNotice;
-use calls::{certificate, rules};
 use causes::{Failure, complete, printed};
 use clap::Args;
 use gridseal_client::Client;
@@ -23,6 +20,9 @@ use gridseal_client::address::is_dial_out;
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status as NodeStatus;
 use serde_json::{Value, json};
+use session::poll::Poll;
+use session::wait_notice::WaitNotice;
+use session::{certificate, rules};
 use terminal::{outln, text};
 
 use super::printed_commands::Plain;
@@ -277,7 +277,7 @@ fn row(report: &Report, causes: &Causes) -> Vec<String> {
 mod tests {
     use super::*;
     use admin::status::findings::verdict;
-    use calls::leader;
+    use session::leader;
 
     fn reports(alarms: Value) -> Vec<Report> {
         let zeros = ledger::Digest::ZERO;

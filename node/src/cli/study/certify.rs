@@ -8,7 +8,6 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use calls::{refusals, rules};
 use causes::{Command, Failure};
 use certifier::comparison::Compared;
 use certifier::group;
@@ -21,6 +20,7 @@ use jiff::civil::Date;
 use ledger::Role;
 use ledger::state::rules_version::NEWEST;
 use protocol::request::cluster;
+use session::{refusals, rules};
 use study::{Certification, Study};
 use terminal::{outln, thousands};
 

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use admin::reachability::check_listening;
 use admin::{cluster_file, dial_out, plain_text};
-use calls::refusals;
-use calls::wait_notice::with_notices;
 use causes::Failure;
 use clap::Args;
 use config::{identity, split_scheme};
 use gridseal_client::{Client, simulated_nodes};
 use serde::Serialize;
+use session::refusals;
+use session::wait_notice::with_notices;
 use terminal::output;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.

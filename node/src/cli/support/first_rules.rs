@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use admin::fixed_settings;
-use calls::rules::{hint, known};
 use causes::{Failure, printed};
 use clap::Args;
 use config::Cluster;
@@ -11,6 +10,7 @@ use config::identity::{self, IdentityError};
 use gridseal_client::Client;
 use ledger::Genesis;
 use ledger::state::rules_version::NEWEST;
+use session::rules::{hint, known};
 use terminal::text;
 
 /// The option of the commands that make a genesis.

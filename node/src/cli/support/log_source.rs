@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use admin::{cluster_file, disk_source, reachability};
-use calls::refusals;
 use causes::{Failure, at};
 use clap::Args;
 use config::identity;
@@ -13,6 +12,7 @@ use history::reader::{Claims, Reader, Visitor, check_files};
 use jiff::tz::TimeZone;
 use ledger::{Genesis, Role};
 use server::audit::NOT_KEPT;
+use session::refusals;
 use terminal::text;
 
 use super::input_limit::LimitOption;

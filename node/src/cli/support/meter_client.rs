@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use admin::reachability;
-use calls::totals::check_quarter_hours;
 use causes::Failure;
 use gridseal_client::Client;
+use session::totals::check_quarter_hours;
 
 use super::client;
 

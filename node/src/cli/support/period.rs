@@ -3,9 +3,6 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use calls::epoch_clock::{EpochClock, LAST};
-use calls::sealing::EpochList;
-use calls::zone;
 use causes::Failure;
 use clap::{ArgGroup, Args};
 use gridseal_client::Client;
@@ -14,6 +11,9 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use proofs::bill::Period;
 use protocol::request::balancing::Bill;
+use session::epoch_clock::{EpochClock, LAST};
+use session::sealing::EpochList;
+use session::zone;
 use terminal::text;
 
 use super::client::Connection;

@@ -1,10 +1,10 @@
 //! The option `--zone`, which every command reads as the meter reader does, and its default.
 
-use calls::zone::{of_cluster, parse};
 use causes::Failure;
 use clap::Args;
 use gridseal_client::Client;
 use jiff::tz::TimeZone;
+use session::zone::{of_cluster, parse};
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]

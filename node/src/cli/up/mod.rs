@@ -13,8 +13,6 @@ use std::time::Duration;
 use admin::cluster_file::{self, openness};
 use admin::founding::NewCluster;
 use admin::{adoption, local_nodes, plain_text};
-use calls::poll::Poll;
-use calls::wait_notice::WaitNotice;
 use causes::{Command, Failure, printed};
 use clap::Args;
 use config::{Cluster, api_url, identity};
@@ -25,6 +23,8 @@ use futures::future::LocalBoxFuture;
 use gridseal_client::Client;
 use host::log_filter;
 use local_cluster::{Children, FaultController, NodeSpec, readiness, recipes};
+use session::poll::Poll;
+use session::wait_notice::WaitNotice;
 use terminal::{errln, outln, output};
 use tokio::signal::unix::{SignalKind, signal};
 

@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use calls::poll::Poll;
-use calls::rules::{hint, known};
 use causes::Failure;
 use gridseal_client::{ApiResponse, Client};
+use session::poll::Poll;
+use session::rules::{hint, known};
 
 use crate::signing;
 

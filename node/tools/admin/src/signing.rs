@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use calls::leader;
 use causes::{Command, Failure};
 use config::identity::{self, sign_envelope};
 use ed25519_dalek::{Signer as _, SigningKey};
@@ -15,6 +14,7 @@ use protocol::request::cluster::Order;
 use protocol::request::envelope::Submit;
 use protocol::response::books::write::{Pending, Written};
 use server::runtime::admin_command::{self, AdminCommand, AdminTask};
+use session::leader;
 
 /// How long a signed change stays valid.
 const LIFETIME_MS: u64 = 60_000;

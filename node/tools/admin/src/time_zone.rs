@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use calls::zone;
 use causes::Failure;
 use config::identity;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use session::zone;
 use terminal::errln;
 
 /// The one name of UTC that clusters use.

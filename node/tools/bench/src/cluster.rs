@@ -7,8 +7,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use calls::idempotency::random_key;
-use calls::poll::Poll;
 use causes::Failure;
 use config::Cluster as File;
 use config::identity::host_certificate::{HostCertificate, https_files};
@@ -22,6 +20,8 @@ use protocol::response::node::status::Status;
 use raft::DiskWork;
 use serde_json::json;
 use server::base::seams::{Clock as _, SystemClock};
+use session::idempotency::random_key;
+use session::poll::Poll;
 use tokio::time::Instant;
 
 /// Nodes of the cluster.

@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use calls::poll::Poll;
 use causes::Failure;
 use gridseal_client::stream::StreamClient;
 use gridseal_client::{ApiRequest, Client, RawResponse};
@@ -17,6 +16,7 @@ use ledger::Settlement;
 use parking_lot::Mutex;
 use protocol::response::books::write::Accepted;
 use protocol::stream as stream_protocol;
+use session::poll::Poll;
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};

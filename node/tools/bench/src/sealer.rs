@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use calls::poll::Poll;
 use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::balancing::SealEpoch;
 use protocol::response::books::seal::EpochSealed;
 use serde::de::IgnoredAny;
+use session::poll::Poll;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use calls::poll::Poll;
-use calls::wait_notice::WaitNotice;
 use causes::{Failure, printed};
 use gridseal_client::Client;
 use protocol::request::cluster::Blocks;
 use protocol::response::books::audit::Block;
+use session::poll::Poll;
+use session::wait_notice::WaitNotice;
 
 /// How long certificates and slower nodes are waited for.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -5,12 +5,12 @@
 //! so a retry is deduplicated while the nodes remember the key. Requests go to all nodes in turn,
 //! concurrently where their order doesn't affect the books.
 
-use calls::ppas;
-use calls::sealing::seal_epochs;
 use causes::Failure;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::{asset, balancing};
+use session::ppas;
+use session::sealing::seal_epochs;
 use terminal::progress::Progress;
 
 use super::street::{self, GRID, GROUP, Street};

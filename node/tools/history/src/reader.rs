@@ -6,7 +6,6 @@ use std::path::Path;
 
 use admin::disk_source;
 use admin::local_nodes::readable;
-use calls::idempotency;
 use causes::{Failure, at};
 use config::Archiving;
 use gridseal_client::{ApiRequest, Client};
@@ -17,6 +16,7 @@ use protocol::response::books::audit::{Block, LogChunk};
 use server::audit::record::{self, Record};
 use server::audit::replay::Replay;
 use server::cluster::disk_log;
+use session::idempotency;
 use terminal::progress::Progress;
 
 /// A record that has just been replayed.

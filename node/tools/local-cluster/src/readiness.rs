@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use calls::leader;
-use calls::poll::Poll;
-use calls::wait_notice::WaitNotice;
 use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
+use session::leader;
+use session::poll::Poll;
+use session::wait_notice::WaitNotice;
 use terminal::errln;
 use tokio::time::Instant;
 

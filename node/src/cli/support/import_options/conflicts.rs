@@ -1,10 +1,10 @@
 //! The options that say which of two values counts.
 
 use ::causes::{Accepted, Cause as _, Failure};
-use booking::consent::Consent;
 use clap::Args;
 use import::{Cause, Conflicts};
 use terminal::causes;
+use upload::consent::Consent;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]

@@ -77,7 +77,7 @@ pub(in crate::cli) struct Layout {
 
 /// A layout keeps the zone as it was written.
 fn zone(text: &str) -> Result<String, &'static str> {
-    calls::zone::parse(text).map(|_| text.to_owned())
+    session::zone::parse(text).map(|_| text.to_owned())
 }
 
 impl Layout {

@@ -3,8 +3,8 @@
 mod conflicts;
 mod layout;
 
-use booking::survey::Surveyor;
 use clap::Args;
+use upload::survey::Surveyor;
 
 use self::conflicts::ConflictOptions;
 

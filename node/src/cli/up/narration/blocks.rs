@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use calls::certificate;
 use protocol::response::books::audit::Block;
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
+use session::certificate;
 use terminal::thousands;
 use tokio::time::Instant;
 

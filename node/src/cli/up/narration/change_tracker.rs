@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use calls::leader;
 use local_cluster::log_path;
 use protocol::response::node::status::Status;
+use session::leader;
 use tokio::time::Instant;
 
 use super::blocks::{Batch, Copies};

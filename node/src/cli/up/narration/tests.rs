@@ -1,11 +1,11 @@
 use std::path::Path;
 use std::time::Duration;
 
-use calls::leader::example_status;
 use phrases::{Only, Says as _, phrase};
 use protocol::response::node::status::Status;
 use serde_json::json;
 use server::fault_injection::FaultKind;
+use session::leader::example_status;
 use tokio::time::Instant;
 
 use super::blocks::Copies;

@@ -4,11 +4,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use calls::poll::Poll;
 use causes::Failure;
 use raft::FileDisk;
 use raft::offline::{self, Image};
 use server::cluster::recovery;
+use session::poll::Poll;
 
 use super::acknowledged::Acknowledged;
 use super::repair::Repairer;

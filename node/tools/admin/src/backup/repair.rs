@@ -4,8 +4,6 @@
 use std::path::Path;
 use std::time::Duration;
 
-use calls::leader;
-use calls::poll::Poll;
 use causes::Failure;
 use config::identity;
 use ed25519_dalek::SigningKey;
@@ -15,6 +13,8 @@ use ledger::{Digest, NodeId};
 use protocol::response::node::status::Status;
 use raft::Attachment;
 use server::runtime::admin_command::AdminTask;
+use session::leader;
+use session::poll::Poll;
 use terminal::text;
 
 use crate::signing;

@@ -9,9 +9,9 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use calls::poll::Poll;
 use rustix::fs::OFlags;
 use serde::{Deserialize, Serialize};
+use session::poll::Poll;
 
 const FILE: &str = ".gridseal-up";
 /// How long to try for the lock, which a reader of a stale file holds for a moment.

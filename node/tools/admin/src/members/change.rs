@@ -3,15 +3,15 @@
 use std::path::Path;
 use std::time::Duration;
 
-use calls::leader;
-use calls::poll::Poll;
-use calls::wait_notice::WaitNotice;
 use causes::{Failure, printed};
 use config::identity::{self, key_x, parse_key_x};
 use gridseal_client::Client;
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
 use server::backend::ChangeRefusal;
+use session::leader;
+use session::poll::Poll;
+use session::wait_notice::WaitNotice;
 use terminal::errln;
 
 use super::{PAUSE, RESPONSE, TIMEOUT};

@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use calls::poll::Poll;
 use causes::Failure;
 use gridseal_client::Client;
 use protocol::request;
 use protocol::response::node::cluster::Unlinked;
+use session::poll::Poll;
 
 /// How long the nodes may disagree or be silent, as they can right after an election.
 const TIMEOUT: Duration = Duration::from_secs(5);

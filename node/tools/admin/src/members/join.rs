@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use calls::leader;
 use causes::{Command, Failure, at, printed};
 use config::identity::card::{SignedCard, cluster_file_head};
 use config::identity::{self, key_x};
@@ -20,6 +19,7 @@ use ledger::{Genesis, NodeId, PublicKey};
 use protocol::request::cluster;
 use protocol::response::node::status::{Status, TimingSettings};
 use serde_json::json;
+use session::leader;
 use terminal::errln;
 
 use crate::member_files::{self, MemberFiles};

@@ -2,9 +2,6 @@
 
 use std::path::Path;
 
-use calls::leader;
-use calls::poll::Poll;
-use calls::wait_notice::WaitNotice;
 use causes::Failure;
 use config::identity;
 use gridseal_client::Client;
@@ -14,6 +11,9 @@ use protocol::response::node::cluster::Obeyed;
 use protocol::response::node::status::Status;
 use serde::Deserialize as _;
 use server::runtime::admin_command::AdminTask;
+use session::leader;
+use session::poll::Poll;
+use session::wait_notice::WaitNotice;
 
 use super::{PAUSE, RESPONSE, TIMEOUT};
 use crate::{dial_out, signing};

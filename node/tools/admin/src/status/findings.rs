@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use calls::leader;
-use calls::poll::Poll;
 use causes::Failure;
 use gridseal_client::Client;
 use protocol::request::cluster;
 use protocol::response::node::status::Status as NodeStatus;
 use serde::Deserialize as _;
 use serde_json::json;
+use session::leader;
+use session::poll::Poll;
 use tokio::time::timeout;
 
 use super::causes::Causes;

@@ -1,8 +1,8 @@
 //! Checks that every node follows the leader that a majority has confirmed.
 
-use calls::leader::is_serving;
 use causes::Failure;
 use protocol::response::node::status::Status;
+use session::leader::is_serving;
 
 use super::problems::Problem;
 use super::unknown_keys;

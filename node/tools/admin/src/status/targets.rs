@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use calls::leader;
 use causes::Failure;
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use protocol::request::cluster;
 use protocol::response::node::status::Status as NodeStatus;
+use session::leader;
 
 use super::report::Report;
 use crate::dial_out;

@@ -6,11 +6,11 @@
 
 use std::time::Duration;
 
-use calls::poll::Poll;
 use causes::Failure;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::balancing::{IsSealed, SealEpoch};
 use serde_json::{Value, json};
+use session::poll::Poll;
 use tokio::time::Instant;
 
 use super::Finding;

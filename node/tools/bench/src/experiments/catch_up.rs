@@ -7,9 +7,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use calls::poll::Poll;
 use causes::Failure;
 use serde_json::{Value, json};
+use session::poll::Poll;
 use terminal::thousands;
 use tokio::time::Instant;
 

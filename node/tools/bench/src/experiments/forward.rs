@@ -6,9 +6,9 @@ use std::process::Stdio;
 use std::time::Duration;
 use std::{fs, io};
 
-use calls::poll::Poll;
 use causes::Failure;
 use serde_json::json;
+use session::poll::Poll;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::{Child, Command};

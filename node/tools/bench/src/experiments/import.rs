@@ -11,7 +11,6 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use admin::members::orders;
-use calls::idempotency::random_key;
 use causes::Failure;
 use formatting::decimal;
 use futures::future::try_join_all;
@@ -25,6 +24,7 @@ use protocol::response::books::statement::Journal;
 use serde::Deserialize;
 use serde_json::json;
 use server::runtime::admin_command::AdminTask;
+use session::idempotency::random_key;
 use terminal::thousands;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};

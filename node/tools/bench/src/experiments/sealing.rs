@@ -11,9 +11,9 @@
 
 use std::time::Duration;
 
-use calls::sealing::seal_epochs;
 use causes::Failure;
 use serde_json::{Value, json};
+use session::sealing::seal_epochs;
 use terminal::thousands;
 use tokio::time::Instant;
 

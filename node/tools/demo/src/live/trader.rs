@@ -5,11 +5,11 @@
 
 use std::time::{Duration, SystemTime};
 
-use calls::sealing::seal_epochs;
 use causes::Failure;
 use gridseal_client::Client;
 use protocol::Call;
 use protocol::request::{balancing, cluster, contract};
+use session::sealing::seal_epochs;
 use tokio::time::timeout;
 
 use super::plan::{self, LABEL, MAX_CONTRACTS, NO_DEMO, Plan};

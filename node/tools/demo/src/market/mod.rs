@@ -9,8 +9,6 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use calls::idempotency::random_key;
-use calls::sealing::seal_some;
 use causes::{Failure, at};
 use community::money::CENT;
 use config::{Cluster, SHIPPED, identity};
@@ -19,6 +17,8 @@ use futures::future::join_all;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::{asset, balancing, market};
 use server::base::seams::{Clock as _, SystemClock};
+use session::idempotency::random_key;
+use session::sealing::seal_some;
 use terminal::{errln, outln};
 use tokio::time::{sleep, timeout};
 

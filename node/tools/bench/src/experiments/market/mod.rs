@@ -10,8 +10,6 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use calls::idempotency::random_key;
-use calls::poll::Poll;
 use causes::Failure;
 use clap::Args;
 use config::identity;
@@ -23,6 +21,8 @@ use ledger::{Action, Epoch};
 use protocol::request::{asset, balancing, market};
 use serde_json::json;
 use server::base::seams::{Clock as _, SystemClock};
+use session::idempotency::random_key;
+use session::poll::Poll;
 use terminal::thousands;
 use tokio::time::sleep;
 

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use calls::idempotency;
 use causes::Failure;
 use clap::Args;
 use serde_json::{Value, json};
+use session::idempotency;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 

@@ -1,0 +1,374 @@
+//! Books values epoch by epoch, as totals.
+//!
+//! An interrupted import can be rerun and books nothing twice. Files are reread for each range of epochs that
+//! fits in memory.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::mem::take;
+use std::ops::RangeInclusive;
+
+use ::causes::Failure;
+use gridseal_client::Client;
+use import::{Adjoining, Change, Counts, Entry, Findings, Overruled, Planner, Shares, Stored, Window};
+use protocol::request::cluster::Status;
+use serde_json::json;
+use session::seal_right;
+use session::sealing::EpochList;
+use terminal::progress::Progress;
+use terminal::{causes, text, thousands};
+
+use crate::advice::{self, LateMeters};
+use crate::approval::Remainder;
+use crate::consent::Consent;
+use crate::energy::Energy;
+use crate::lookup::{Lookup, batches};
+use crate::sending::Sender;
+use crate::sources::Sources;
+use crate::{EPOCH_MS, wording};
+
+const NOTHING_BOOKED: &str = "nothing was booked";
+
+/// The numbers of imported values by outcome.
+#[derive(Debug)]
+pub struct Booked {
+    /// Values that were new or changed.
+    booked: u64,
+    /// Those of them that had another value before.
+    corrected: u64,
+    known: u64,
+    /// Left out, so that no estimate replaces a measured value.
+    ignored: u64,
+    /// Values that fell in epochs that were sealed already.
+    pub late: u64,
+    sealed: u64,
+    /// The names of the causes that were found and accepted.
+    accepted: BTreeSet<String>,
+}
+
+impl Booked {
+    /// How to get late values into the bills. `counts` has the number of imported values by epoch.
+    pub async fn sealing_advice(&self, client: &Client, counts: &Counts) -> Option<String> {
+        if self.late == 0 || self.sealed > 0 {
+            return None;
+        }
+
+        let first = *counts.keys().next()?;
+        let last = *counts.keys().next_back()?;
+        let remedy = seal_right::how_to_seal(seal_right::may_seal(client).await, first, last, EPOCH_MS);
+        Some(format!(
+            "note: bills include the late values after a new seal. If the nodes don't seal automatically, {remedy}"
+        ))
+    }
+
+    /// The summary for `--json`.
+    pub fn json(&self, estimated: u64) -> serde_json::Value {
+        let Self {
+            booked,
+            corrected,
+            known,
+            ignored,
+            late,
+            sealed,
+            ref accepted,
+        } = *self;
+        let mut counts = json!({
+            "booked": booked, "new": booked - corrected, "changed": corrected, "known": known, "late": late, "estimated": estimated,
+            "sealedEpochs": sealed,
+        });
+        if ignored > 0 {
+            counts["ignoredEstimates"] = ignored.into();
+        }
+        if !accepted.is_empty() {
+            counts["accepted"] = json!(accepted);
+        }
+        counts
+    }
+}
+
+impl fmt::Display for Booked {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let new = self.booked - self.corrected;
+        let [new, changed, known, late, sealed] =
+            [new, self.corrected, self.known, self.late, self.sealed].map(|count| thousands(count.into()));
+        write!(f, "{new} values are new, {changed} changed, {known} were known")?;
+        if self.ignored > 0 {
+            let ignored = thousands(self.ignored.into());
+            write!(
+                f,
+                ", {ignored} estimates were ignored in favour of measured values (--replace-measured books them)"
+            )?;
+        }
+        if self.late > 0 {
+            write!(f, ", {late} fell in epochs that were already sealed")?;
+        }
+        if self.sealed > 0 {
+            write!(f, ", {sealed} epochs sealed")?;
+        }
+        Ok(())
+    }
+}
+
+/// The files of one command on their way into a cluster.
+pub struct Booking<'a> {
+    /// A client of the cluster.
+    pub client: &'a Client,
+    /// The files.
+    pub sources: &'a Sources<'a>,
+    /// The number of their values in each epoch.
+    pub counts: &'a Counts,
+    /// What they may replace.
+    pub consent: &'a Consent,
+    /// Whether causes are also printed as JSON.
+    pub json: bool,
+}
+
+/// What planning has found so far.
+#[derive(Clone)]
+struct Planning<'a> {
+    planner: Planner<'a>,
+    late_meters: LateMeters,
+}
+
+impl<'a> Booking<'a> {
+    /// Books the files' values, one range of epochs after the other.
+    pub async fn run(&self, seal: bool) -> Result<Booked, Failure> {
+        let Booking { client, sources, .. } = *self;
+        let ranges = import::ranges(self.counts);
+        let mut values_left = self.counts.values().sum();
+        let progress = Progress::new("values", values_left);
+        let mut sender = Sender::new(client, &progress).await;
+
+        let is_flow_given = sources.layouts.iter().any(|layout| layout.options.flow.is_some());
+        let mut planning = Planning {
+            planner: Planner::new(
+                sources.files.conflicts,
+                is_flow_given,
+                rules_in_force(client).await?,
+            ),
+            late_meters: LateMeters::default(),
+        };
+        let mut accepted = BTreeSet::new();
+        let mut energy = Energy::default();
+        let mut printed_labels = String::new();
+        for (place, epochs) in ranges.iter().enumerate() {
+            let mut overruled = Overruled::default();
+            let window = sources.load(epochs, &mut overruled)?;
+            let lookup = Lookup::new(client, &window).await?;
+            let (changes, names) = if place == 0 {
+                self.plan_first(&lookup, &window, &ranges[1..], &mut planning)
+                    .await?
+            } else {
+                self.plan_later(&lookup, &window, *epochs.start(), &mut planning)
+                    .await?
+            };
+            accepted.extend(names);
+            planning.planner.known += window.repeated;
+
+            // Print the notes before booking, so that an interruption can't replace values silently.
+            let labels = advice::labels(&window);
+            if labels != printed_labels {
+                text::note(&labels);
+                printed_labels = labels;
+            }
+            let mut notes = wording::overruled(&overruled, sources.files.paths);
+            notes.extend(wording::fates(&take(&mut planning.planner.fates)));
+            notes.extend(advice::remaining_values(&take(&mut planning.planner.differing)));
+            notes.iter().for_each(|line| text::note(line));
+
+            let sent = if seal {
+                sender.book_and_seal(&window, &changes, &lookup.up_to_date).await
+            } else {
+                sender.book(&window, &changes).await
+            };
+            if let Some(batch) = sender.waiting.get() {
+                let remainder = self.remainder(&ranges[place..], &mut planning).await?;
+                if let Some(message) = remainder.request(client, batch).await? {
+                    return Err(Failure::Refused(message));
+                }
+            }
+            sent?;
+
+            for entry in &window.entries {
+                energy.add(entry.drawn);
+            }
+            values_left = values_left.saturating_sub(window.entries.len() as u64);
+        }
+        if seal {
+            sender.seal_changed_caps().await?;
+        }
+        progress.add(values_left);
+        progress.finish();
+        text::note(&energy.to_string());
+
+        // A community's import already takes all of its files together.
+        if seal
+            && sources.files.entries.is_none()
+            && let Some(advice) = planning.late_meters.advice()
+        {
+            text::note(&advice);
+        }
+
+        let planner = planning.planner;
+        Ok(Booked {
+            booked: planner.new + planner.changed,
+            corrected: planner.changed,
+            known: planner.known,
+            ignored: planner.ignored,
+            late: sender.late,
+            sealed: sender.sealed,
+            accepted,
+        })
+    }
+
+    /// Plans the first window, and checks the `later` ranges too, so that a refusal leaves nothing half done.
+    /// Returns the window's changes, and the names of the accepted causes.
+    async fn plan_first<'w>(
+        &self,
+        lookup: &Lookup<'_>,
+        window: &'w Window,
+        later: &[RangeInclusive<u64>],
+        planning: &mut Planning<'a>,
+    ) -> Result<(Vec<Change<'w>>, Vec<String>), Failure> {
+        let mut shares = Shares::new(self.sources.files.conflicts, planning.planner.marks_flows);
+        let changes = self
+            .plan(lookup, window, planning, Some(&mut shares), NOTHING_BOOKED)
+            .await?;
+
+        let mut ahead = planning.clone();
+        planning.planner.findings = Findings::default();
+        for epochs in later {
+            if self.sources.has_partial_values || self.may_replace_values(epochs).await? {
+                let window = self.sources.load(epochs, &mut Overruled::default())?;
+                let lookup = Lookup::new(self.client, &window).await?;
+                self.plan(&lookup, &window, &mut ahead, Some(&mut shares), NOTHING_BOOKED)
+                    .await?;
+            }
+        }
+        if !self.consent.override_readings {
+            self.check_shares(&shares, lookup).await?;
+        }
+
+        let accepted =
+            self.consent
+                .decide(ahead.planner.findings, self.sources, NOTHING_BOOKED, self.json)?;
+        causes::note_accepted(&accepted);
+        Ok((changes, accepted.into_iter().map(|report| report.name).collect()))
+    }
+
+    /// Likewise for the window that begins at `start`, in which other clients may have booked since the check.
+    async fn plan_later<'w>(
+        &self,
+        lookup: &Lookup<'_>,
+        window: &'w Window,
+        start: u64,
+        planning: &mut Planning<'a>,
+    ) -> Result<(Vec<Change<'w>>, Vec<String>), Failure> {
+        let undone = format!("nothing from {} on was booked", self.sources.clock.moment(start));
+        let changes = self.plan(lookup, window, planning, None, &undone).await?;
+
+        let findings = take(&mut planning.planner.findings);
+        let accepted = self.consent.decide(findings, self.sources, &undone, self.json)?;
+        Ok((changes, accepted.into_iter().map(|report| report.name).collect()))
+    }
+
+    /// Whether the files' values of these epochs can meet others. If not, they needn't be read to be checked.
+    async fn may_replace_values(&self, epochs: &RangeInclusive<u64>) -> Result<bool, Failure> {
+        if self.sources.may_overlap {
+            return Ok(true);
+        }
+
+        let epochs = Vec::from_iter(self.counts.range(epochs.clone()).map(|(epoch, _)| *epoch));
+        Ok(!EpochList::read(self.client, &epochs).await?.used.is_empty())
+    }
+
+    /// Refuses the import if it changes the sum of a part of the energy that was spread over a gap.
+    async fn check_shares(&self, shares: &Shares<'_>, lookup: &Lookup<'_>) -> Result<(), Failure> {
+        for change in shares.partial_changes() {
+            let before = change.epochs.start.checked_sub(1);
+            for epoch in before.into_iter().chain([change.epochs.end]) {
+                let neighbour = lookup.read_journal(&change.meter, epoch).await?;
+                let is_share = match shares.adjoining(&change, &neighbour) {
+                    Adjoining::Nothing => false,
+                    Adjoining::Share => true,
+                    Adjoining::ShareIfMeterHasReadings => lookup.has_reading(&change.meter).await?,
+                };
+                if is_share {
+                    return Err(wording::partial_change(
+                        &change,
+                        epoch,
+                        &self.sources.clock,
+                        NOTHING_BOOKED,
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Sums up what these ranges have yet to book.
+    async fn remainder(
+        &self,
+        ranges: &[RangeInclusive<u64>],
+        planning: &mut Planning<'a>,
+    ) -> Result<Remainder, Failure> {
+        let mut remainder = Remainder::default();
+        for epochs in ranges {
+            let window = self.sources.load(epochs, &mut Overruled::default())?;
+            let lookup = Lookup::new(self.client, &window).await?;
+            let changes = self
+                .plan(&lookup, &window, planning, None, "the old values were not booked")
+                .await?;
+            remainder.add(&window, &changes)?;
+        }
+        Ok(remainder)
+    }
+
+    /// Compares a whole window with the ledger, so that a question comes before any of it is booked.
+    async fn plan<'w>(
+        &self,
+        lookup: &Lookup<'_>,
+        window: &'w Window,
+        planning: &mut Planning<'a>,
+        mut shares: Option<&mut Shares<'_>>,
+        undone: &str,
+    ) -> Result<Vec<Change<'w>>, Failure> {
+        let mut changes = Vec::new();
+        let nothing = Stored::default();
+        for entries in batches(&window.entries) {
+            let totals = lookup.totals(entries).await?;
+            for cell in entries.chunk_by(Entry::is_same_cell) {
+                let Entry { meter, epoch, .. } = cell[0];
+                let stored = totals.get(&(epoch, meter)).unwrap_or(&nothing);
+                let meter = &window.meters[meter];
+                if stored.is_empty() && lookup.sealed.contains(&epoch) {
+                    planning.late_meters.add(epoch, meter);
+                }
+
+                let start = changes.len();
+                if let Err(question) = planning.planner.plan(window, cell, stored, &mut changes) {
+                    let time = self.sources.clock.moment(epoch);
+                    let (what, options) = wording::question(&question);
+                    return Err(Failure::Usage(format!(
+                        "at {time}, meter {meter} has {what}; {undone}. {options}"
+                    )));
+                }
+                if let Some(shares) = &mut shares {
+                    shares.add(window, cell, stored, &changes[start..]);
+                }
+            }
+        }
+        Ok(changes)
+    }
+}
+
+/// The newest rules that any node reports. A status is local, so one node alone may not know of their
+/// adoption yet.
+async fn rules_in_force(client: &Client) -> Result<u32, Failure> {
+    let rules = client.fetch(0, &Status::new()).await?.rules_in_force();
+    if rules >= ledger::state::rules_version::NEWEST {
+        return Ok(rules);
+    }
+    let all = client.fetch_all(&Status::new()).await?.into_iter().flatten();
+    Ok(all.map(|status| status.rules_in_force()).fold(rules, u32::max))
+}
