@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use causes::{Failure, printed};
 use clap::{Args, Subcommand};
-use gridseal_client::{ApiRequest, ApiResponse, Client};
+use gridseal_client::ApiRequest;
 use ledger::{AssetId, Role};
 use protocol::Call as _;
 use protocol::request::asset;
 use protocol::response::books::asset::Asset;
 use session::idempotency::random_key;
-use session::refusals;
+use session::{Response, Session};
 use terminal::text;
 
 use super::printed_commands::quoted;
@@ -64,13 +64,13 @@ fn new_id(text: &str) -> Result<String, String> {
     parse_id(text)
 }
 
-async fn look_up(client: &Client, id: &str) -> Result<ApiResponse, Failure> {
+async fn look_up(client: &Session, id: &str) -> Result<Response, Failure> {
     Ok(client.call(0, &ApiRequest::of(&asset::Get::new(id))).await?)
 }
 
 impl Add {
-    async fn run(self) -> Result<(), Failure> {
-        refusals::needs(Role::Operator, Some(&self.id));
+    async fn run(mut self) -> Result<(), Failure> {
+        self.connection.needs(Role::Operator, Some(&self.id));
 
         let client = self.connection.connect(TIMEOUT).await?;
         let id = quoted(&self.id);
@@ -84,7 +84,7 @@ impl Add {
         if let Some(upstream) = &self.upstream {
             // The ledger would create a mistyped upstream, and assets can't be deleted.
             if look_up(&client, upstream).await?.is_not_found() {
-                return Err(Failure::Refused(format!(
+                return Err(Failure::refused(format!(
                     "nothing was created, because the upstream {} doesn't exist; check its id, or add it first",
                     quoted(upstream)
                 )));
@@ -116,7 +116,7 @@ impl Add {
         let rule = &existing.balancerule;
         let upstreams = [&rule.from, &rule.to].map(|side| side.as_ref().map(AssetId::as_str));
         if self.upstream.is_some() && upstreams != [self.upstream.as_deref(); 2] {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "{id} exists with another upstream, and was not changed; `{}` describes how to move it",
                 printed("call asset.upsert --help")
             )));

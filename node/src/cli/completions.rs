@@ -38,6 +38,6 @@ impl Completions {
         let mut script = Vec::new();
         clap_complete::generate(self.shell, &mut command, "gridseal", &mut script);
         output::print_text(String::from_utf8_lossy(&script).into_owned())
-            .map_err(|error| Failure::Broken(format!("standard output: {error}")))
+            .map_err(|error| Failure::broken(format!("standard output: {error}")))
     }
 }

@@ -9,7 +9,6 @@ use clap::Args;
 use config::Exposure;
 use forward::Config;
 use ledger::Role;
-use session::refusals;
 use terminal::causes;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
@@ -58,9 +57,9 @@ const EXAMPLE: &str = r#"An example of the file (docs/reference/forwarder.md has
   registers = [{ direction = "fed-in", path = "ENERGY.Total" }]"#;
 
 impl Forward {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(mut self) -> Result<(), Failure> {
         let text = gridseal_table::toml_file::read(&self.file);
-        let text = text.map_err(|error| Failure::Usage(format!("{}: {error}", self.file.display())))?;
+        let text = text.map_err(|error| Failure::usage(format!("{}: {error}", self.file.display())))?;
         let mut config = Config::parse(&self.file, &text)?;
         if self.stdin {
             config.use_stdin();
@@ -70,7 +69,7 @@ impl Forward {
         if config.accepts_plain_text() || self.accept.iter().any(|name| name == Exposure::PLAIN_TEXT) {
             gridseal_client::accept_plain_text();
         } else if let Some(broker) = config.broker_with_plain_password() {
-            return Err(causes::stop(
+            return Err(Failure::stopped(
                 "nothing was sent",
                 &[plain_text::wording::password(&broker)],
             ));
@@ -83,10 +82,10 @@ impl Forward {
             .with_writer(std::io::stderr)
             .with_target(false);
         let installed = log.log_internal_errors(false).with_ansi(false).try_init();
-        installed.map_err(|error| Failure::Broken(format!("can't set up logging: {error}")))?;
+        installed.map_err(|error| Failure::broken(format!("can't set up logging: {error}")))?;
 
         let listen = |kind| {
-            signal(kind).map_err(|error| Failure::Broken(format!("can't install a signal handler: {error}")))
+            signal(kind).map_err(|error| Failure::broken(format!("can't install a signal handler: {error}")))
         };
         let mut interrupt = listen(SignalKind::interrupt())?;
         let mut terminate = listen(SignalKind::terminate())?;
@@ -100,7 +99,7 @@ impl Forward {
             return Ok(forward::dry_run(&config, |line| terminal::outln!("{line}"), stop).await?);
         }
 
-        refusals::needs(Role::Metering, None);
+        self.connection.needs(Role::Metering, None);
         let client = self.connection.client(Duration::from_secs(self.timeout))?;
         let outcome = {
             let _plain = Plain::begin();

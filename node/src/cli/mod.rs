@@ -14,6 +14,7 @@ mod r#break;
 mod call;
 mod community;
 mod completions;
+mod exit_code;
 mod fault_wording;
 mod forward;
 mod help;
@@ -115,7 +116,7 @@ pub fn main() -> ExitCode {
         .worker_threads(workers())
         .enable_all()
         .build()
-        .map_err(|error| Failure::Broken(format!("can't start the async runtime: {error}")))
+        .map_err(|error| Failure::broken(format!("can't start the async runtime: {error}")))
         .and_then(|runtime| {
             let outcome = runtime.block_on(run(cli));
             // Don't wait for blocking tasks: a read of standard input could keep the process alive.
@@ -126,8 +127,9 @@ pub fn main() -> ExitCode {
         Ok(()) if terminal::output::has_failed() => ExitCode::from(4),
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            terminal::errln!("gridseal: {failure}");
-            ExitCode::from(failure.code())
+            terminal::causes::print(&failure.causes);
+            terminal::errln!("gridseal: {}", failure.message.printed());
+            ExitCode::from(exit_code::of(&failure))
         }
     }
 }
@@ -168,7 +170,7 @@ fn workers() -> usize {
 
 async fn run(cli: Cli) -> Result<(), Failure> {
     if let Some(ca) = &cli.ca {
-        gridseal_client::trust_ca_file(ca).map_err(|why| Failure::Usage(format!("--ca {why}")))?;
+        gridseal_client::trust_ca_file(ca).map_err(|why| Failure::usage(format!("--ca {why}")))?;
     }
     let command = cli.command.unwrap_or(Command::Up(cli.up));
     let written = match &command {

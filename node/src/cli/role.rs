@@ -11,8 +11,8 @@ use admin::grants::{self, KeptGrant, Revocation};
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use config::identity::{self, key_x};
+use gridseal_client::ApiRequest;
 use gridseal_client::key_file::KEY_MAGIC;
-use gridseal_client::{ApiRequest, ApiResponse, Client};
 use ledger::{Role, Scope};
 use proofs::table;
 use protocol::Call as _;
@@ -21,6 +21,7 @@ use protocol::input::{Json, parse};
 use protocol::request::access;
 use protocol::response::books::write::Pending;
 use session::idempotency::random_key;
+use session::{Response, Session};
 use terminal::{causes, outln, text};
 
 use super::printed_commands::quoted;
@@ -185,7 +186,7 @@ impl Change {
         if unknown.is_empty() {
             return Ok(());
         }
-        Err(Failure::Refused(format!(
+        Err(Failure::refused(format!(
             "{} has no grant of {}. The other admins may have revoked it already; `{role_list}` shows the grants in force",
             self.to,
             self.describe(&unknown.join(" or ")),
@@ -194,12 +195,12 @@ impl Change {
     }
 
     /// Replaces the name of a key's file by that key, and connects with the signer's.
-    async fn prepare(&mut self) -> Result<Client, Failure> {
-        self.to = public_key(&self.to).map_err(|why| Failure::Usage(format!("{}: {why}", self.to)))?;
+    async fn prepare(&mut self) -> Result<Session, Failure> {
+        self.to = public_key(&self.to).map_err(|why| Failure::usage(format!("{}: {why}", self.to)))?;
 
         prefer_admin_key(&mut self.connection);
         if self.connection.credentials.key_path().is_none() {
-            return Err(Failure::Usage(
+            return Err(Failure::usage(
                 "this needs a key to sign with: run it where data/admin.key is, or name a key with --key FILE".to_owned(),
             ));
         }
@@ -220,7 +221,7 @@ impl Change {
 }
 
 /// Says whether the `effect` is in force, or who must still sign.
-fn report(response: ApiResponse, effect: &str) -> Result<(), Failure> {
+fn report(response: Response, effect: &str) -> Result<(), Failure> {
     let Ok(pending) = response.decode::<Pending>() else {
         response.ok("role")?;
         text::say(&format!("In force: {effect}."));

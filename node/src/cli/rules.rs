@@ -56,7 +56,7 @@ impl Rules {
                 let known = known(&client).await?;
                 let newest = known.newest;
                 if rules == 0 || newest < rules {
-                    return Err(Failure::Refused(format!(
+                    return Err(Failure::refused(format!(
                         "there are no rules {rules}: the node supports rules 1 to {newest}, and rules {} are in force",
                         known.in_force
                     )));

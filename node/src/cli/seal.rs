@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use causes::Failure;
+use causes::{Failure, Kind};
 use clap::Args;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use ledger::Role;
 use proofs::epoch_text;
 use protocol::request::balancing::DueForCaps;
 use protocol::request::{asset, cluster};
 use protocol::response::books::seal::{EpochResult, Held};
 use protocol::response::node::status::Status;
-use session::{held, idempotency, refusals, sealing};
-use terminal::progress::Progress;
+use session::Session;
+use session::{held, idempotency, sealing};
 use terminal::{outln, text};
 
 use super::support::client;
@@ -67,8 +67,9 @@ impl Tally {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        refusals::needs(Role::Operator, Some(self.under.as_deref().unwrap_or("*")));
+    pub(super) async fn run(mut self) -> Result<(), Failure> {
+        self.connection
+            .needs(Role::Operator, Some(self.under.as_deref().unwrap_or("*")));
 
         self.seal().await.map_err(text::printable_failure)
     }
@@ -84,7 +85,7 @@ impl Command {
             client.fetch(0, &asset::Get::new(under)).await?;
         }
 
-        let progress = Progress::new("epochs", due.len() as u64);
+        let progress = client.reporter().progress("epochs", due.len() as u64);
         let mut tally = Tally::default();
         let sealed = self
             .seal_in_order(&client, &due, &mut tally, |count| progress.add(count))
@@ -112,7 +113,7 @@ impl Command {
             .held
             .keys()
             .filter(|epoch| epochs.binary_search(epoch).is_err());
-        Err(Failure::Refused(format!(
+        Err(Failure::refused(format!(
             "assets are held in {} of {} epochs, first at {}: {}",
             tally.held.len(),
             epochs.len() + outside.count(),
@@ -124,7 +125,7 @@ impl Command {
     /// Seals ascending epochs, and reports to `advance` how many more are done.
     async fn seal_in_order(
         &self,
-        client: &Client,
+        client: &Session,
         mut epochs: &[u64],
         tally: &mut Tally,
         advance: impl Fn(u64),
@@ -145,7 +146,7 @@ impl Command {
 
     /// Seals the earlier epochs on which the period's lifetime caps depend, and all whose caps have changed.
     /// A cap depends only on earlier epochs, so one pass in order of time is enough.
-    async fn follow_caps(&self, client: &Client, period: &[u64], tally: &mut Tally) -> Result<(), Failure> {
+    async fn follow_caps(&self, client: &Session, period: &[u64], tally: &mut Tally) -> Result<(), Failure> {
         let mut request = DueForCaps::new();
         request.asset_id.clone_from(&self.under);
         request.first = period.first().copied();
@@ -161,10 +162,10 @@ impl Command {
     }
 
     /// The period's epochs that have ended. Sealing a later one would bill its firm contracts ahead of time.
-    async fn ended_epochs(&self, client: &Client, epoch_ms: u64) -> Result<Vec<u64>, Failure> {
+    async fn ended_epochs(&self, client: &Session, epoch_ms: u64) -> Result<Vec<u64>, Failure> {
         let response = client.call(0, &ApiRequest::of(&cluster::Status::new())).await?;
         let (1.., Some(now)) = (epoch_ms, response.now) else {
-            return Err(Failure::Broken(
+            return Err(Failure::broken(
                 "the node reported no epoch length or no time".to_owned(),
             ));
         };
@@ -179,7 +180,7 @@ impl Command {
         let first = period.first.get();
         let end = period.last.get() + 1;
         if first >= current {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "no epoch of this period has ended: it begins at {}, and the current epoch at {}",
                 epoch_text::start(first, epoch_ms),
                 epoch_text::start(current, epoch_ms)
@@ -198,10 +199,10 @@ impl Command {
 
 /// Leaves out the epochs that need no seal. Every node would load them from its archive, and a capped pool's
 /// shares could move.
-async fn without_up_to_date(client: &Client, epochs: &[u64]) -> Result<Vec<u64>, Failure> {
+async fn without_up_to_date(client: &Session, epochs: &[u64]) -> Result<Vec<u64>, Failure> {
     let up_to_date = match sealing::needing_no_seal(client, epochs).await {
         // Sealing doesn't depend on this read, and has its own refusals, which say more.
-        Err(Failure::Refused(_)) => return Ok(epochs.to_vec()),
+        Err(error) if ::causes::Explain::kind(&error) == Kind::Refused => return Ok(epochs.to_vec()),
         found => found?,
     };
     Ok(epochs

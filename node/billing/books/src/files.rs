@@ -92,9 +92,9 @@ pub(crate) fn write_together(files: &[(&Path, &[u8])]) -> Result<(), FileError> 
     write().inspect_err(|_| remove_partials())
 }
 
-impl From<FileError> for causes::Failure {
-    fn from(error: FileError) -> Self {
-        Self::Usage(error.to_string())
+impl causes::Explain for FileError {
+    fn explain(&self) -> causes::Failure {
+        causes::Failure::usage(self.to_string())
     }
 }
 

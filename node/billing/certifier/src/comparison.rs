@@ -2,10 +2,10 @@
 
 use causes::Failure;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use gridseal_client::Client;
 use ledger::query::certificate::{self, Proof, VerifyError};
 use ledger::{ClusterId, NodeId, PublicKey};
 use protocol::request::balancing;
+use session::Session;
 use study::{Group, Seals};
 
 use crate::results::figures;
@@ -33,7 +33,7 @@ impl Compared {
     /// Compares a quarter-hour's seals with the study, and returns their proofs, a line each.
     pub async fn add(
         &mut self,
-        client: &Client,
+        client: &Session,
         group: &Group<'_>,
         epoch: u64,
     ) -> Result<Vec<String>, Failure> {
@@ -55,7 +55,7 @@ impl Compared {
 }
 
 /// Fetches and verifies the proof of an asset's newest seal. Returns it both as a line of JSON and parsed.
-pub(crate) async fn proof(client: &Client, asset: &str, epoch: u64) -> Result<(String, Proof), Failure> {
+pub(crate) async fn proof(client: &Session, asset: &str, epoch: u64) -> Result<(String, Proof), Failure> {
     let request = balancing::Proof::new(asset, epoch);
     let mut tries = 0;
     loop {
@@ -70,7 +70,7 @@ pub(crate) async fn proof(client: &Client, asset: &str, epoch: u64) -> Result<(S
             Ok(_) => return Ok((line, proof)),
             Err(VerifyError::Quorum { .. }) if tries < TRIES => tries += 1,
             Err(error) => {
-                return Err(Failure::Broken(format!(
+                return Err(Failure::broken(format!(
                     "the proof of {asset}, epoch {epoch}: {error}"
                 )));
             }

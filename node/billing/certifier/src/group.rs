@@ -4,12 +4,13 @@
 
 use causes::Failure;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use protocol::Call;
 use protocol::request::{asset, balancing, contract};
 use protocol::response::books::contract::Contract;
 use serde::Serialize;
 use serde_json::{Value, json};
+use session::Session;
 use session::{idempotency, sealing, totals};
 use study::{Group, ManifestEntry};
 
@@ -17,14 +18,14 @@ use study::{Group, ManifestEntry};
 const AT_ONCE: usize = 16;
 
 /// Creates the assets and standing contracts that are missing, and returns the ages of the agreements.
-pub async fn open(client: &Client, group: &Group<'_>) -> Result<Vec<u64>, Failure> {
+pub async fn open(client: &Session, group: &Group<'_>) -> Result<Vec<u64>, Failure> {
     for asset in group.assets() {
         ensure_asset(client, &asset).await?;
     }
     let mut ages = Vec::new();
     for agreement in group.agreements() {
         let existing = ensure_contract(client, &agreement).await?;
-        let no_age = || Failure::Broken(format!("contract {} has no age", existing.fields.id));
+        let no_age = || Failure::broken(format!("contract {} has no age", existing.fields.id));
         ages.push(existing.age.ok_or_else(no_age)?.into());
     }
     for contract in group.shared_contracts() {
@@ -34,7 +35,7 @@ pub async fn open(client: &Client, group: &Group<'_>) -> Result<Vec<u64>, Failur
 }
 
 /// Books a quarter-hour, and seals it.
-pub(crate) async fn book(client: &Client, group: &Group<'_>, epoch: u64) -> Result<(), Failure> {
+pub(crate) async fn book(client: &Session, group: &Group<'_>, epoch: u64) -> Result<(), Failure> {
     let deliveries = stream::iter(group.firm_deliveries(epoch)).map(|contract| deliver(client, contract));
     deliveries.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
     for rows in group.totals(epoch).chunks(totals::BATCH) {
@@ -45,7 +46,7 @@ pub(crate) async fn book(client: &Client, group: &Group<'_>, epoch: u64) -> Resu
 
 /// Adds a firm contract. One that exists is from an earlier run; the seal will show whether its energy is
 /// right.
-async fn deliver(client: &Client, contract: Value) -> Result<(), Failure> {
+async fn deliver(client: &Session, contract: Value) -> Result<(), Failure> {
     let ask = ApiRequest::once(contract::Add::NAME, &contract, idempotency::random_key()?);
     let answer = client.call(0, &ask).await?;
     if answer.code() != "contract_exists" {
@@ -55,7 +56,7 @@ async fn deliver(client: &Client, contract: Value) -> Result<(), Failure> {
 }
 
 /// Seals the asset whose id contains the manifest's digest.
-pub(crate) async fn enter(client: &Client, entry: &ManifestEntry) -> Result<(), Failure> {
+pub(crate) async fn enter(client: &Session, entry: &ManifestEntry) -> Result<(), Failure> {
     let [asset, total] = entry.bookings();
     let (id, epoch) = entry.seal();
     ensure_asset(client, &asset).await?;
@@ -63,17 +64,17 @@ pub(crate) async fn enter(client: &Client, entry: &ManifestEntry) -> Result<(), 
     seal(client, epoch, &id).await
 }
 
-async fn seal(client: &Client, epoch: u64, under: &str) -> Result<(), Failure> {
+async fn seal(client: &Session, epoch: u64, under: &str) -> Result<(), Failure> {
     let result = sealing::seal_one(client, 0, epoch, Some(under), &idempotency::random_key()?).await?;
-    sealing::require_complete(client, &result).await
+    Ok(sealing::require_complete(client, &result).await?)
 }
 
-async fn write<W: Call>(client: &Client, params: &Value) -> Result<W::Response, Failure> {
+async fn write<W: Call>(client: &Session, params: &Value) -> Result<W::Response, Failure> {
     let request = ApiRequest::once(W::NAME, params, idempotency::random_key()?);
     Ok(client.call(0, &request).await?.parse_done(W::NAME)?)
 }
 
-async fn ensure_asset(client: &Client, params: &Value) -> Result<(), Failure> {
+async fn ensure_asset(client: &Session, params: &Value) -> Result<(), Failure> {
     let id = params[protocol::request::common::ASSET.name]
         .as_str()
         .unwrap_or_default();
@@ -82,14 +83,14 @@ async fn ensure_asset(client: &Client, params: &Value) -> Result<(), Failure> {
         .map(drop)
 }
 
-async fn ensure_contract(client: &Client, params: &Value) -> Result<Contract, Failure> {
+async fn ensure_contract(client: &Session, params: &Value) -> Result<Contract, Failure> {
     let id = params[contract::NEW_ID.name].as_str().unwrap_or_default();
     ensure::<contract::Add, _>(client, id, &contract::Get::new(id), params).await
 }
 
 /// Reads a record, after creating it with `W` if it is missing. Fails if it differs from any of `params`.
 async fn ensure<W: Call, R: Call<Response: Serialize>>(
-    client: &Client,
+    client: &Session,
     id: &str,
     read: &R,
     params: &Value,
@@ -106,7 +107,7 @@ async fn ensure<W: Call, R: Call<Response: Serialize>>(
     let mut expected = params.as_object().into_iter().flatten();
     match expected.find(|(name, value)| actual[*name] != **value) {
         None => Ok(record),
-        Some((name, value)) => Err(Failure::Refused(format!(
+        Some((name, value)) => Err(Failure::refused(format!(
             "{} already exists in this cluster with other values: its {name} is {}, not {value}. Another `name` in the community's file gives other ids",
             json!(id),
             actual[name]

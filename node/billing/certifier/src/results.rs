@@ -46,12 +46,12 @@ pub fn check(
     inputs: Option<&Path>,
     trusted: Option<&TrustedKeys>,
 ) -> Result<Verdict, Failure> {
-    let results = Results::open(folder).map_err(Failure::Usage)?;
+    let results = Results::open(folder).map_err(Failure::usage)?;
     let (Some(cluster), Some((period, is_whole))) = (results.cluster(), results.period()) else {
         let words = check_uncertified(&results, folder, inputs)?;
         // With keys, a certificate is required; otherwise deleting it would let a changed study pass.
         if trusted.is_some() {
-            return Err(Failure::Refused(words));
+            return Err(Failure::refused(words));
         }
         return Ok(Verdict {
             words,
@@ -62,10 +62,10 @@ pub fn check(
     let seals = read_seals(&folder.join(CERTIFICATES), cluster, trusted)?;
     // Check the manifest's sealed digest first, because a changed manifest would otherwise be reported as a
     // changed report.
-    results.check_entry(&seals).map_err(Failure::Refused)?;
-    let files = results.check_files().map_err(Failure::Refused)?;
-    let bills = results.check_seals(&seals).map_err(Failure::Refused)?;
-    let found = results.check_inputs(inputs).map_err(Failure::Refused)?;
+    results.check_entry(&seals).map_err(Failure::refused)?;
+    let files = results.check_files().map_err(Failure::refused)?;
+    let bills = results.check_seals(&seals).map_err(Failure::refused)?;
+    let found = results.check_inputs(inputs).map_err(Failure::refused)?;
 
     let count = thousands(seals.values().map(|seals| seals.len() as i128).sum());
     let (verdict, not_proved) = match trusted {
@@ -101,8 +101,8 @@ pub fn check(
 }
 
 fn check_uncertified(results: &Results, folder: &Path, inputs: Option<&Path>) -> Result<String, Failure> {
-    let files = results.check_files().map_err(Failure::Refused)?;
-    let found = results.check_inputs(inputs).map_err(Failure::Refused)?;
+    let files = results.check_files().map_err(Failure::refused)?;
+    let found = results.check_inputs(inputs).map_err(Failure::refused)?;
     let mut lines = vec![
         "NOT CERTIFIED: nothing in these results is certified, and no bill was recomputed.".to_owned(),
         format!("All {files} files match the manifest, and the tables add up."),
@@ -145,7 +145,7 @@ fn read_seals(
     cluster: &str,
     trusted: Option<&TrustedKeys>,
 ) -> Result<BTreeMap<u64, Seals>, Failure> {
-    let failed = |why: &dyn std::fmt::Display| Failure::Refused(format!("{}: {why}", path.display()));
+    let failed = |why: &dyn std::fmt::Display| Failure::refused(format!("{}: {why}", path.display()));
     if !path.is_file() {
         return Err(failed(
             &"the file is missing, though the manifest says that the results are certified",
@@ -167,7 +167,7 @@ fn read_seals(
             None => seals::parse(&line)
                 .and_then(|proof| seals::check(&line, &TrustedKeys::named_in(&proof.voters))),
         };
-        let (proof, verified) = verified.map_err(|error| invalid(&Failure::from(error)))?;
+        let (proof, verified) = verified.map_err(|error| invalid(&Failure::from(error).message.printed()))?;
         history.add(&proof, &verified.verdict, &verified.lineage);
 
         let seal = &proof.seal;

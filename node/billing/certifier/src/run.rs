@@ -5,9 +5,8 @@ use std::ops::Range;
 use std::path::Path;
 
 use causes::Failure;
-use gridseal_client::Client;
+use session::Session;
 use study::Certification;
-use terminal::progress::Progress;
 use terminal::thousands;
 
 use crate::comparison::{self, Compared};
@@ -17,16 +16,16 @@ use crate::results::CERTIFICATES;
 /// Books and compares every quarter-hour, and then enters the manifest's digest, which it returns. The proofs
 /// are collected in `partial`.
 pub async fn certify(
-    client: &Client,
+    client: &Session,
     plan: &Certification<'_>,
     (epochs, time): (Range<u64>, &str),
     out: &Path,
     partial: &Path,
 ) -> Result<(Compared, String), Failure> {
-    let failed = |error: std::io::Error| Failure::Usage(format!("{}: {error}", partial.display()));
+    let failed = |error: std::io::Error| Failure::usage(format!("{}: {error}", partial.display()));
     let mut certificates = std::io::BufWriter::new(std::fs::File::create(partial).map_err(failed)?);
     let mut compared = Compared::default();
-    let progress = Progress::new(
+    let progress = client.reporter().progress(
         "quarter-hours",
         (epochs.end - epochs.start) * plan.groups().len() as u64,
     );
@@ -41,7 +40,7 @@ pub async fn certify(
     }
     progress.finish();
     if compared.different > 0 {
-        return Err(Failure::Refused(format!(
+        return Err(Failure::refused(format!(
             "{time}: {} of {} quantities differ from the study's, so the results are not certified:\n  {}",
             compared.different,
             thousands(compared.count.into()),

@@ -1,7 +1,7 @@
 //! Sends the actions of a plan.
 
 use ::community::layout::Plan;
-use causes::Failure;
+use causes::{Failure, Kind};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gridseal_client::ApiRequest;
 use ledger::base::canonical::Canonical as _;
@@ -10,12 +10,11 @@ use ledger::model::contract::{Change, Delivery};
 use ledger::{Action, AssetUpsert, Epoch, NewContract};
 use protocol::request::{asset, community, contract};
 use session::idempotency::random_key;
-use terminal::progress::Progress;
 use terminal::text;
 
 use crate::changes;
+use crate::deployment::Deployment;
 use crate::plan::{Comparison, command};
-use crate::session::Session;
 
 /// The maximum number of concurrent requests.
 const AT_ONCE: usize = 16;
@@ -24,48 +23,48 @@ const AT_ONCE: usize = 16;
 const MANY: usize = 200;
 
 /// Records what is new in the price series. Fails if anything else in the file hasn't been applied.
-pub async fn update_prices(session: &Session) -> Result<(), Failure> {
-    let comparison = Comparison::of(session, &session.operation.series()?).await?;
+pub async fn update_prices(deployment: &Deployment) -> Result<(), Failure> {
+    let comparison = Comparison::of(deployment, &deployment.operation.series()?).await?;
     let plan = &comparison.plan;
-    if !comparison.has_terms(session) || plan.assets() + plan.contracts() > 0 || plan.reopens.is_some() {
-        return Err(Failure::Refused(format!(
+    if !comparison.has_terms(deployment) || plan.assets() + plan.contracts() > 0 || plan.reopens.is_some() {
+        return Err(Failure::refused(format!(
             "the cluster doesn't match {} or its prices; see the changes with `{}`, and make them with `{}`",
-            session.file.display(),
-            command(session, "plan"),
-            command(session, "apply")
+            deployment.file.display(),
+            command(deployment, "plan"),
+            command(deployment, "apply")
         )));
     }
     for change in &plan.prices {
-        text::note(&changes::of_prices(change, &session.operation.terms));
+        text::note(&changes::of_prices(change, &deployment.operation.terms));
     }
-    execute(session, plan).await
+    execute(deployment, plan).await
 }
 
 /// The failure if the community has changed since the plan was made.
-pub fn conflict(session: &Session) -> Failure {
-    Failure::Refused(format!(
+pub fn conflict(deployment: &Deployment) -> Failure {
+    Failure::refused(format!(
         "somebody else has changed the community meanwhile; see what is left with: {}",
-        command(session, "plan")
+        command(deployment, "plan")
     ))
 }
 
 /// Sends a plan stage by stage. It fails if a stage waits for signatures.
-pub async fn execute(session: &Session, plan: &Plan) -> Result<(), Failure> {
+pub async fn execute(deployment: &Deployment, plan: &Plan) -> Result<(), Failure> {
     let stages = plan.stages();
     let total: usize = stages.iter().map(Vec::len).sum();
-    let progress = (total > MANY).then(|| Progress::new("actions", total as u64));
+    let progress = (total > MANY).then(|| deployment.client.reporter().progress("actions", total as u64));
     for stage in &stages {
         let sent = stream::iter(stage)
-            .map(|action| send(session, action))
+            .map(|action| send(deployment, action))
             .buffered(AT_ONCE);
         let sent = sent.inspect_ok(|_| progress.iter().for_each(|progress| progress.add(1)));
         let pending: Vec<Option<String>> = sent.try_collect().await?;
         let pending: Vec<String> = pending.into_iter().flatten().collect();
         if !pending.is_empty() {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "the change is {}\nThen run again: {}",
                 pending.join("\nAnother part is "),
-                command(session, "apply")
+                command(deployment, "apply")
             )));
         }
     }
@@ -74,21 +73,21 @@ pub async fn execute(session: &Session, plan: &Plan) -> Result<(), Failure> {
 }
 
 /// Sends an action. If it is pending, returns what it waits for.
-async fn send(session: &Session, action: &Action) -> Result<Option<String>, Failure> {
-    let request = request_for(action).ok_or_else(|| Failure::Broken(format!("no route for {action:?}")))?;
+async fn send(deployment: &Deployment, action: &Action) -> Result<Option<String>, Failure> {
+    let request = request_for(action).ok_or_else(|| Failure::broken(format!("no route for {action:?}")))?;
     let request = request.with_key(random_key()?);
-    let response = session
+    let response = deployment
         .client
         .call(0, &request)
         .await
-        .map_err(|error| match error.into() {
-            Failure::Unavailable(why) => {
-                Failure::Unavailable(format!("{why}. To continue: {}", command(session, "apply")))
+        .map_err(|error| match Failure::from(error) {
+            failure if failure.kind == Kind::Unavailable => {
+                failure.reworded(|why| format!("{why}. To continue: {}", command(deployment, "apply")))
             }
             failure => failure,
         })?;
     if matches!(response.code(), "record_conflict" | "contract_exists") {
-        return Err(conflict(session));
+        return Err(conflict(deployment));
     }
     let pending = response.pending();
     response.ok(&request.action)?;

@@ -4,15 +4,15 @@ use community::{Direction, Member, Meter};
 use protocol::request::community::Completeness;
 use protocol::response::books::run::UnstatedDirection;
 
-use crate::session::Session;
+use crate::deployment::Deployment;
 
 /// Stands where the values show no direction. The file refuses it, so it can't be pasted by mistake.
 const UNKNOWN: &str = "?";
 
 /// The advice for the meters that lack a direction and have a part from the epoch `unbilled` on. It is empty
 /// if there are none.
-pub async fn lines_to_add(session: &Session, unbilled: u64) -> Vec<String> {
-    let operation = &session.operation;
+pub async fn lines_to_add(deployment: &Deployment, unbilled: u64) -> Vec<String> {
+    let operation = &deployment.operation;
     let is_needed =
         |meter: &Meter| meter.direction.is_none() && meter.span.end > meter.span.start.max(unbilled);
     let mut members = operation.terms.members.iter();
@@ -20,11 +20,11 @@ pub async fn lines_to_add(session: &Session, unbilled: u64) -> Vec<String> {
         return Vec::new();
     }
 
-    let unstated = ask_node(session, unbilled).await.unwrap_or_default();
+    let unstated = ask_node(deployment, unbilled).await.unwrap_or_default();
     let mut lines = vec![format!(
         "A final run needs each meter's direction: \"drawn\", \"fed-in\", \"both\" or \"net\". Stating it changes no billed \
          month. Give these members in {} these `meters`:",
-        session.file.display()
+        deployment.file.display()
     )];
     let mut has_unknown = false;
     let mut has_consumers = false;
@@ -75,13 +75,13 @@ fn seen<'a>(unstated: &'a [UnstatedDirection], member: &Member, meter: &Meter) -
 }
 
 /// `None` if the node can't compute the next month to bill, as before the first `apply`.
-async fn ask_node(session: &Session, unbilled: u64) -> Option<Vec<UnstatedDirection>> {
-    let terms = &session.operation.terms;
+async fn ask_node(deployment: &Deployment, unbilled: u64) -> Option<Vec<UnstatedDirection>> {
+    let terms = &deployment.operation.terms;
     let month = terms.calendar.month(unbilled.max(terms.start));
-    let request = Completeness::new(session.ids.community(), month);
+    let request = Completeness::new(deployment.ids.community(), month);
     // The node holds each request until it is done, or for two seconds.
     loop {
-        if let Some(checked) = session.client.fetch(0, &request).await.ok()?.result {
+        if let Some(checked) = deployment.client.fetch(0, &request).await.ok()?.result {
             return Some(checked.completeness.unstated_direction);
         }
     }

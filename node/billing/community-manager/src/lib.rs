@@ -1,4 +1,4 @@
-//! Operates an energy community in a cluster. A [`session`] joins the community's file and a client. [`plan`]
+//! Operates an energy community in a cluster. A [`deployment`] joins the community's file and a client. [`plan`]
 //! compares the two, [`apply`] makes them match, [`import`] selects the community's meter values, and
 //! [`bill`] runs a month's invoices.
 //!
@@ -9,8 +9,8 @@
 pub mod apply;
 pub mod bill;
 mod changes;
+pub mod deployment;
 pub mod directions;
 pub mod import;
 pub mod plan;
-pub mod session;
 mod wording;

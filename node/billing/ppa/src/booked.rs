@@ -3,12 +3,13 @@
 use std::ops::Range;
 
 use causes::Failure;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use ledger::base::units::EPOCHS;
 use proofs::bill::MOST_EPOCHS;
 use protocol::Call as _;
 use protocol::request::balancing::{Course, Epochs};
 use protocol::response::books::epoch::Exchanged;
+use session::Session;
 
 /// Whose statements count.
 #[derive(Clone, Copy)]
@@ -21,7 +22,7 @@ pub enum Booked<'a> {
 
 impl Booked<'_> {
     /// The last booked epoch of a range.
-    pub async fn last(self, client: &Client, epochs: Range<u64>) -> Result<Option<u64>, Failure> {
+    pub async fn last(self, client: &Session, epochs: Range<u64>) -> Result<Option<u64>, Failure> {
         let before = epochs.end.min(EPOCHS - 1);
         let last = match self {
             Booked::Anywhere => last_anywhere(client, before).await?,
@@ -31,7 +32,7 @@ impl Booked<'_> {
     }
 
     /// Periods that cover the booked epochs of a range and are short enough for `seal`, oldest first.
-    pub async fn periods(self, client: &Client, mut epochs: Range<u64>) -> Result<Vec<Range<u64>>, Failure> {
+    pub async fn periods(self, client: &Session, mut epochs: Range<u64>) -> Result<Vec<Range<u64>>, Failure> {
         let mut periods = Vec::new();
         while let Some(last) = self.last(client, epochs.clone()).await? {
             // Listing an asset's epochs would load them from the archive, so the first is found by bisection.
@@ -53,12 +54,12 @@ impl Booked<'_> {
     }
 }
 
-async fn last_anywhere(client: &Client, before: u64) -> Result<Option<u64>, Failure> {
+async fn last_anywhere(client: &Session, before: u64) -> Result<Option<u64>, Failure> {
     let newest = client.fetch(0, &Epochs::new().before(before).limit(1)).await?;
     Ok(newest.first().map(|booked| booked.epoch))
 }
 
-async fn last_of(client: &Client, assets: &[&str], before: u64) -> Result<Option<u64>, Failure> {
+async fn last_of(client: &Session, assets: &[&str], before: u64) -> Result<Option<u64>, Failure> {
     let mut last = None;
     for asset in assets {
         let request = Course::new(*asset).before(before).limit(1);

@@ -38,7 +38,7 @@ impl Calendar {
         // As an epoch, 2027 is in 1970, so a price that is meant for next year would replace all earlier
         // ones.
         if let Ok(year @ 2000..=2099) = text.trim().parse::<u64>() {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "--{option}: {year} could be a year or an epoch; expected a date such as {year}-01-01, or a time. Epoch {year} begins at {}",
                 self.show(year)
             )));
@@ -54,10 +54,10 @@ impl Calendar {
             &self.zone,
             self.clock.epoch_ms,
         )
-        .map_err(|error| Failure::Usage(format!("--{error}")))?;
+        .map_err(|error| Failure::usage(format!("--{error}")))?;
         match self.start(epoch) {
             Some(_) => Ok(epoch),
-            None => Err(Failure::Usage(format!(
+            None => Err(Failure::usage(format!(
                 "--{option}: epoch {text} is after the year 9999; expected a date such as 2026-11-01"
             ))),
         }

@@ -1,6 +1,6 @@
 //! Checks and sends changes to PPAs.
 //!
-//! A [`session`] knows the key's [`rights`] and the cluster's [`calendar`]. Before a write, [`conflicts`]
+//! A [`editor`] knows the key's [`rights`] and the cluster's [`calendar`]. Before a write, [`conflicts`]
 //! compares it with the requests that are [`waiting`], [`pool`] with the seller's shared PPAs, and
 //! [`merit_order`] with the order of its sales.
 //!
@@ -9,11 +9,11 @@
 pub mod booked;
 pub mod calendar;
 pub mod conflicts;
+pub mod editor;
 pub mod generated;
 pub mod limit;
 pub mod merit_order;
 pub mod pool;
 pub mod rights;
-pub mod session;
 pub mod waiting;
 pub mod wording;

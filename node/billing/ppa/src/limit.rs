@@ -37,11 +37,11 @@ impl Limit {
         };
 
         match i64::try_from(i128::from(watts) * i128::from(epoch_ms) / HOUR_MS) {
-            Ok(0) if watts > 0 => Err(Failure::Usage(format!(
+            Ok(0) if watts > 0 => Err(Failure::usage(format!(
                 "--energy: {watts} W are less than 1 Wh in an epoch; expected a greater power"
             ))),
             Ok(energy) => Ok(energy),
-            Err(_) => Err(Failure::Usage("--energy: expected a smaller power".to_owned())),
+            Err(_) => Err(Failure::usage("--energy: expected a smaller power".to_owned())),
         }
     }
 }

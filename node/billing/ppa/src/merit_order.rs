@@ -8,7 +8,7 @@ use formatting::shell_word as quoted;
 use protocol::response::books::ppa::Ppa;
 use session::ppas;
 
-use crate::session::Session;
+use crate::editor::Editor;
 
 /// The epochs from the first start to the last end of those that aren't void.
 pub fn span(ppas: &[&Ppa]) -> Range<u64> {
@@ -75,7 +75,7 @@ pub fn split_pool<'a>(ppas: &[&'a Ppa], first: u64) -> Option<[&'a str; 2]> {
 /// Describes a sale that would change places with another seller's PPA of its buyer, since priorities count
 /// across sellers.
 pub async fn changed_rank(
-    session: &Session<'_>,
+    editor: &Editor<'_>,
     wanted: &[&Ppa],
     first: u64,
 ) -> Result<Option<String>, Failure> {
@@ -90,7 +90,7 @@ pub async fn changed_rank(
         if stays || !competes(sale) {
             continue;
         }
-        for rival in ppas::of(&session.client, Some(buyer)).await? {
+        for rival in ppas::of(&editor.client, Some(buyer)).await? {
             if rival.roles()[1] != buyer || rival.roles()[0] == seller || !competes(&rival) {
                 continue;
             }

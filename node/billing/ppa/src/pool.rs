@@ -13,7 +13,7 @@ use protocol::response::books::ppa::{DatedPriority, Ppa};
 use terminal::text::say;
 
 use crate::calendar::Calendar;
-use crate::session::Session;
+use crate::editor::Editor;
 use crate::waiting::Waiting;
 use crate::wording::{listed, listed_ids};
 
@@ -284,14 +284,14 @@ impl Admission<'_> {
 
     /// Says whether the other buyers have a say in a proposal. For any other request, the node names those
     /// who must sign.
-    pub fn describe_approvals(&self, session: &Session<'_>) {
-        if self.members.iter().all(|member| session.operates(&member.buyer)) {
+    pub fn describe_approvals(&self, editor: &Editor<'_>) {
+        if self.members.iter().all(|member| editor.operates(&member.buyer)) {
             return;
         }
 
         // The past needs all counterparties, and the future no member of the pool (docs/internals/rules.md,
         // "The past" and "The future").
-        if self.newcomer.epochs.start < session.calendar.next() {
+        if self.newcomer.epochs.start < editor.calendar.next() {
             say(&format!(
                 "It begins in the past, so once its buyer has approved it, the seller and the other buyers must approve it too. `{}` then shows it to them.",
                 printed("pending")
@@ -318,7 +318,7 @@ fn refusal<'a>(mut reason: String, in_the_way: impl IntoIterator<Item = &'a Memb
             ppa_list = printed("ppa list")
         );
     }
-    Failure::Refused(reason)
+    Failure::refused(reason)
 }
 
 fn is_shared_sale(ppa: &Ppa, seller: &str) -> bool {

@@ -2,11 +2,11 @@
 
 use causes::Failure;
 use config::identity::key_x;
-use gridseal_client::Client;
 use ledger::{AssetId, Role, Scope};
 use protocol::input::{Json, parse};
 use protocol::request::access;
 use protocol::response::node::access::{ListedGrant, Rights};
+use session::Session;
 
 /// The assets that a key operates, and those that it reads.
 #[derive(Default)]
@@ -21,7 +21,7 @@ pub struct KeyRights {
 
 impl KeyRights {
     /// Fetches the key's grants. A client without a key has no restriction.
-    pub async fn read(client: &Client) -> Result<Self, Failure> {
+    pub async fn read(client: &Session) -> Result<Self, Failure> {
         let mut found = Self::default();
         let Some(key) = client.signer().map(|key| key_x(&key)) else {
             return Ok(found);

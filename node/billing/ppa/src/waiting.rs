@@ -2,13 +2,14 @@
 
 use causes::Failure;
 use formatting::shell_word as quoted;
-use gridseal_client::{Client, missing_in_words};
+use gridseal_client::missing_in_words;
 use ledger::model::contract::{Change, Delivery, Direction, Terms};
 use ledger::{Action, ContractId, Digest, Epoch};
 use protocol::request::access::Pending;
 use protocol::response::books::ppa::Ppa;
 use protocol::response::books::write::Missing;
 use serde_json::json;
+use session::Session;
 use session::pending::action as decode_action;
 use terminal::{cents, kwh};
 
@@ -249,7 +250,7 @@ fn caveats(action: &Action, ppas: &[Ppa]) -> String {
 }
 
 /// The requests that the client has signed or is asked to sign, if they add a PPA or change one of these.
-pub async fn read_all(client: &Client, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
+pub async fn read_all(client: &Session, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
     let mut requests = Vec::new();
     for signed in [true, false] {
         for mut waiting in read(client, Pending::new().signed(signed), ppas).await? {
@@ -264,7 +265,7 @@ pub async fn read_all(client: &Client, ppas: &[Ppa]) -> Result<Vec<Waiting>, Fai
 }
 
 /// Of the actions that a query selects, those that add a PPA or change one of these.
-pub(crate) async fn read(client: &Client, query: Pending, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
+pub(crate) async fn read(client: &Session, query: Pending, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
     let mut found = Vec::new();
     let mut next = Some(0);
     while let Some(offset) = next {

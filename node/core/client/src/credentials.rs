@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use causes::printed;
+use causes::Command;
 use ed25519_dalek::SigningKey;
 use hyper::header::HeaderValue;
 use ledger::base::canonical::Canonical as _;
@@ -66,11 +66,16 @@ impl Client {
     /// # Errors
     /// As [`Client::call`]; [`Error::Impossible`] if the client has no key.
     pub async fn submit(&self, action: &Action) -> Result<ApiResponse, Error> {
+        self.call(0, &self.submission(action)?).await
+    }
+
+    /// The request that [`Client::submit`] sends.
+    #[doc(hidden)]
+    pub fn submission(&self, action: &Action) -> Result<ApiRequest, Error> {
         if self.signer().is_none() {
             return Err(Error::Impossible("an action needs a key to sign it".to_owned()));
         }
-        let request = ApiRequest::bytes(BUILT_ACTION, "", action.to_bytes().into());
-        self.call(0, &request).await
+        Ok(ApiRequest::bytes(BUILT_ACTION, "", action.to_bytes().into()))
     }
 }
 
@@ -78,7 +83,7 @@ pub(crate) fn bearer(token: &str) -> Result<HeaderValue, Error> {
     let mut value = HeaderValue::try_from(format!("Bearer {token}")).map_err(|_| {
         Error::Impossible(format!(
             "the token has characters that no token has; `{}` prints one",
-            printed("token")
+            Command::new("token")
         ))
     })?;
     value.set_sensitive(true);

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
-use causes::printed;
+use causes::Command;
 use ed25519_dalek::SigningKey;
 use ledger::crypto::jws::base64url_decode;
 
@@ -54,6 +54,6 @@ pub fn read(path: &Path) -> Result<SigningKey, KeyFileError> {
         .strip_prefix(KEY_MAGIC)
         .and_then(|rest| base64url_decode(rest.trim_start()))
         .and_then(|bytes| <[u8; 32]>::try_from(bytes).ok())
-        .ok_or_else(|| unreadable(&format!("not a key file of `{}`", printed("keys"))))?;
+        .ok_or_else(|| unreadable(&format!("not a key file of `{}`", Command::new("keys"))))?;
     Ok(SigningKey::from_bytes(&seed))
 }

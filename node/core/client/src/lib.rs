@@ -92,6 +92,7 @@ pub mod verifier;
 
 use std::time::Duration;
 
+use causes::Message;
 use http_body_util::Full;
 
 pub use connector::trust_ca_file;
@@ -100,12 +101,14 @@ pub use connector::{Socket, connect, connect_tcp, set_listening_addresses, trust
 #[doc(hidden)]
 pub use environment::{new_nonce, simulated_nodes};
 pub use error::Error;
+#[doc(hidden)]
+pub use error::with_own_advice;
 pub use plain_text::accept_plain_text;
 #[doc(hidden)]
 pub use plain_text::may_send_token;
 pub use request::ApiRequest;
 #[doc(hidden)]
-pub use response::reword_refusals;
+pub use response::CallError;
 pub use response::{ApiResponse, RawResponse, missing_in_words};
 
 use attempt::{Attempt, CallState, Effect};
@@ -137,7 +140,7 @@ pub struct Client {
 }
 
 /// The progress callback.
-struct Progress(Box<dyn Fn(&str) + Send + Sync>);
+struct Progress(Box<dyn Fn(Message) + Send + Sync>);
 
 impl std::fmt::Debug for Progress {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -168,6 +171,13 @@ impl Client {
     /// Calls `progress` repeatedly with what a slow call is waiting for.
     #[must_use]
     pub fn with_progress(self, progress: impl Fn(&str) + Send + Sync + 'static) -> Self {
+        self.with_progress_messages(move |what| progress(&what))
+    }
+
+    /// Like [`Client::with_progress`], with the commands that a node advises as values.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_progress_messages(self, progress: impl Fn(Message) + Send + Sync + 'static) -> Self {
         Self {
             progress: Some(Progress(Box::new(progress))),
             ..self

@@ -86,7 +86,7 @@ impl<'a> LongRead<'a> {
                 "{action}: {address} is working on it ({} s so far)",
                 alive_at.as_secs()
             );
-            self.client.report_if_long(*alive_at, &what);
+            self.client.report_if_long(*alive_at, what.into());
         }
         Ok(format!("{address}: no answer within {} s", ATTEMPT.as_secs()))
     }

@@ -1,15 +1,16 @@
 //! Failover and retries, and what a call may conclude from its attempts.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use causes::{Explain as _, Message, message};
 use futures::future::BoxFuture;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use crate::attempt::{Attempt, CallState, Effect, Reply};
+use crate::error::with_own_advice;
 use crate::long_read::LongRead;
-use crate::{ApiRequest, ApiResponse, Client, Error, Progress, RawResponse, environment};
+use crate::{ApiRequest, ApiResponse, CallError, Client, Error, Progress, RawResponse, environment};
 
 /// The shortest pause after every node was tried without an answer.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -19,14 +20,14 @@ const LONGEST_WAIT: Duration = Duration::from_secs(300);
 const LONG: Duration = Duration::from_secs(5);
 
 /// The response that ends a call, and the position of the node that sent it.
-pub(crate) type Answered = Result<(usize, RawResponse), Error>;
+pub(crate) type Answered = Result<(usize, RawResponse), CallError>;
 
 /// How a call continues after an attempt.
 enum Next {
     Return(RawResponse),
     /// Try the other nodes, and this one again after `wait`.
     FailOver {
-        why: String,
+        why: Message,
         wait: Duration,
     },
     /// Try the other nodes once, which may have other archive files or the epoch in memory. Waiting is of no
@@ -34,14 +35,202 @@ enum Next {
     FileLost(RawResponse),
     /// Go on without this node. Nodes switch to HTTPS one at a time, so the other addresses may still be right.
     NeedsHttps {
-        why: String,
+        why: Message,
         refusal: RawResponse,
     },
     /// Wait for a limit that applies on all nodes, and try the same node again.
     Wait {
-        why: String,
+        why: Message,
         wait: Duration,
     },
+}
+
+/// What a call knows of one node.
+struct Candidate {
+    /// The node's position in the client.
+    node: usize,
+    /// The time into the call before which it doesn't want to be asked again.
+    not_before: Duration,
+    /// Whether it refuses plain HTTP, and so is of no use to this call.
+    needs_https: bool,
+    /// Its response to the last attempt, if there was one. That says more than another node's silence.
+    explanation: Option<Message>,
+}
+
+/// What the turn of one node has led to.
+enum Turn {
+    /// The response that ends the call.
+    Answered(RawResponse),
+    /// The refusal that ends the call, unless another node answers in this round.
+    FileLost(RawResponse),
+    /// It is the next node's turn.
+    Passed,
+}
+
+/// One call. In each round, every node that is due gets a turn, until one answers or the time is up.
+struct Call<'a> {
+    client: &'a Client,
+    request: &'a ApiRequest,
+    state: &'a mut CallState,
+    /// In the order in which they are asked.
+    candidates: Vec<Candidate>,
+    long_read: Option<LongRead<'a>>,
+    /// How many attempts were abandoned for another node.
+    give_ups: u32,
+    started: Instant,
+    /// The time into the call, as of the last attempt or pause.
+    elapsed: Duration,
+}
+
+impl<'a> Call<'a> {
+    fn new(client: &'a Client, first: usize, request: &'a ApiRequest, state: &'a mut CallState) -> Self {
+        let started = environment::instant();
+        let mut candidates = Vec::from_iter((0..client.len()).map(|step| Candidate {
+            node: (first + step) % client.len(),
+            not_before: Duration::ZERO,
+            needs_https: false,
+            explanation: None,
+        }));
+        candidates.sort_by_cached_key(|candidate| client.nodes[candidate.node].avoided_since());
+
+        Call {
+            client,
+            request,
+            state,
+            candidates,
+            long_read: LongRead::begin(client, request),
+            give_ups: 0,
+            started,
+            elapsed: Duration::ZERO,
+        }
+    }
+
+    async fn run(mut self) -> Answered {
+        loop {
+            if let Some(answer) = self.round().await? {
+                return Ok(answer);
+            }
+
+            let usable = self.candidates.iter().filter(|candidate| !candidate.needs_https);
+            let earliest = usable.map(|candidate| candidate.not_before).min();
+            let pause = earliest
+                .unwrap_or_default()
+                .saturating_sub(self.elapsed)
+                .max(PAUSE);
+            environment::sleep(pause).await?;
+            self.elapsed += pause;
+        }
+    }
+
+    async fn round(&mut self) -> Result<Option<(usize, RawResponse)>, CallError> {
+        let mut file_lost = None;
+        for place in 0..self.candidates.len() {
+            let candidate = &self.candidates[place];
+            if candidate.needs_https || candidate.not_before > self.elapsed {
+                continue;
+            }
+
+            let node = candidate.node;
+            match self.turn(place).await? {
+                Turn::Answered(response) => return Ok(Some((node, response))),
+                Turn::FileLost(refusal) => file_lost = Some((node, refusal)),
+                Turn::Passed => {}
+            }
+        }
+
+        // A refusal would claim that the write has no effect.
+        if self.state.may_have_taken_effect() {
+            return Ok(None);
+        }
+        Ok(file_lost)
+    }
+
+    /// Asks the candidate at this place, and again for as long as it names a limit that is worth waiting for.
+    async fn turn(&mut self, place: usize) -> Result<Turn, CallError> {
+        let node = self.candidates[place].node;
+        loop {
+            let reply = match self.attempt(node).await? {
+                Ok(reply) => reply,
+                Err(silence) => {
+                    self.candidates[place].explanation = None;
+                    return self.fail_over(place, with_own_advice(silence), Duration::ZERO);
+                }
+            };
+
+            match self
+                .client
+                .judge(node, self.request, reply, self.state, self.elapsed)?
+            {
+                Next::Return(response) => return Ok(Turn::Answered(response)),
+                Next::FileLost(refusal) => return Ok(Turn::FileLost(refusal)),
+                Next::NeedsHttps { why, refusal } => return Ok(self.go_on_without(place, why, refusal)),
+                Next::FailOver { why, wait } => {
+                    self.candidates[place].explanation = Some(why.clone());
+                    return self.fail_over(place, why, wait);
+                }
+                Next::Wait { why, wait } => {
+                    self.client.report_if_long(self.elapsed + wait, why);
+                    environment::sleep(wait).await?;
+                }
+            }
+        }
+    }
+
+    async fn attempt(&mut self, node: usize) -> Attempt {
+        let client = self.client;
+        let attempt = client.attempt_while_available(node, self.request, self.state, &mut self.give_ups);
+        let result = match &mut self.long_read {
+            Some(read) => read.watch(node, attempt).await,
+            None => client.report_while_waiting(node, self.request, attempt).await,
+        };
+
+        self.elapsed = environment::instant() - self.started;
+        result
+    }
+
+    fn go_on_without(&mut self, place: usize, why: Message, refusal: RawResponse) -> Turn {
+        self.candidates[place].needs_https = true;
+        self.candidates[place].explanation = Some(why);
+
+        if self.candidates.iter().all(|candidate| candidate.needs_https) {
+            Turn::Answered(refusal)
+        } else {
+            Turn::Passed
+        }
+    }
+
+    /// Leaves a candidate alone for `wait`, or ends the call if its time is up.
+    fn fail_over(&mut self, place: usize, why: Message, wait: Duration) -> Result<Turn, CallError> {
+        let action = &self.request.action;
+        self.client
+            .report_if_long(self.elapsed + wait, message!("{action}: {why}"; why = why));
+
+        let retry_until = self
+            .long_read
+            .as_ref()
+            .map_or(self.client.call_timeout, LongRead::retry_until);
+        if self.elapsed >= retry_until {
+            let why = self.first_explanation().unwrap_or(&why);
+            return Err(CallError::no_answer(
+                message!("{action}: no answer: {why}"; why = why),
+            ));
+        }
+
+        self.candidates[place].not_before = (self.elapsed + wait).min(retry_until);
+        Ok(Turn::Passed)
+    }
+
+    /// The explanation of the first node in the client's order that gave one.
+    fn first_explanation(&self) -> Option<&Message> {
+        let explained = self
+            .candidates
+            .iter()
+            .filter(|candidate| candidate.explanation.is_some());
+        explained
+            .min_by_key(|candidate| candidate.node)?
+            .explanation
+            .as_ref()
+    }
 }
 
 impl Client {
@@ -50,7 +239,7 @@ impl Client {
     pub(crate) fn deliver<'a>(&'a self, first: usize, request: &'a ApiRequest) -> BoxFuture<'a, Answered> {
         Box::pin(async move {
             if self.is_empty() {
-                return Err(Error::Impossible("the client has no node to call".to_owned()));
+                return Err(Error::Impossible("the client has no node to call".to_owned()).into());
             }
             let mut request = Cow::Borrowed(request);
             // Without a key or a signature, a retry would apply the write again.
@@ -61,98 +250,14 @@ impl Client {
                 effect: request.is_write().then(Effect::default),
                 ..CallState::default()
             };
-            match self.retry(first, &request, &mut state).await {
+            match Call::new(self, first, &request, &mut state).run().await {
                 Err(error) if state.may_have_taken_effect() => {
-                    Err(Error::NoAnswer(format!("{error}; it may have taken effect")))
+                    let why = message!("{error}; it may have taken effect"; error = error.message());
+                    Err(CallError::no_answer(why))
                 }
                 result => result,
             }
         })
-    }
-
-    async fn retry(&self, first: usize, request: &ApiRequest, state: &mut CallState) -> Answered {
-        let started = environment::instant();
-        // Each node's position, and the time into the call before which it doesn't want to be asked again.
-        let mut nodes =
-            Vec::from_iter((0..self.len()).map(|step| ((first + step) % self.len(), Duration::ZERO)));
-        nodes.sort_by_cached_key(|(node, _)| self.nodes[*node].avoided_since());
-        let mut give_ups = 0;
-        let mut usable_nodes = self.len();
-        let mut elapsed = Duration::ZERO;
-        // The nodes whose last attempt got a response, with that response. It says more than another node's
-        // silence.
-        let mut explanations = BTreeMap::new();
-        let mut long_read = LongRead::begin(self, request);
-
-        loop {
-            let mut file_lost = None;
-            for (node, not_before) in &mut nodes {
-                while *not_before <= elapsed {
-                    let attempt = self.attempt_while_available(*node, request, state, &mut give_ups);
-                    let result = match &mut long_read {
-                        Some(read) => read.watch(*node, attempt).await?,
-                        None => self.report_while_waiting(*node, request, attempt).await?,
-                    };
-
-                    elapsed = environment::instant() - started;
-                    let has_responded = result.is_ok();
-                    let next = match result {
-                        Ok(reply) => self.judge(*node, request, reply, state, elapsed)?,
-                        Err(why) => Next::FailOver {
-                            why,
-                            wait: Duration::ZERO,
-                        },
-                    };
-                    match next {
-                        Next::Return(response) => return Ok((*node, response)),
-                        Next::FileLost(response) => {
-                            file_lost = Some((*node, response));
-                            break;
-                        }
-                        Next::NeedsHttps { why, refusal } => {
-                            usable_nodes -= 1;
-                            if usable_nodes == 0 {
-                                return Ok((*node, refusal));
-                            }
-
-                            explanations.insert(*node, why);
-                            *not_before = Duration::MAX;
-                        }
-                        Next::Wait { why, wait } => {
-                            self.report_if_long(elapsed + wait, &why);
-                            environment::sleep(wait).await?;
-                        }
-                        Next::FailOver { why, wait } => {
-                            self.report_if_long(elapsed + wait, &format!("{}: {why}", request.action));
-                            explanations.remove(node);
-                            if has_responded {
-                                explanations.insert(*node, why.clone());
-                            }
-
-                            let retry_until = long_read
-                                .as_ref()
-                                .map_or(self.call_timeout, LongRead::retry_until);
-                            if elapsed >= retry_until {
-                                let why = explanations.into_values().next().unwrap_or(why);
-                                return Err(Error::NoAnswer(format!("{}: no answer: {why}", request.action)));
-                            }
-                            *not_before = (elapsed + wait).min(retry_until);
-                            break;
-                        }
-                    }
-                }
-            }
-            if let Some(refusal) = file_lost
-                && !state.may_have_taken_effect()
-            {
-                return Ok(refusal);
-            }
-
-            let earliest = nodes.iter().map(|(_, not_before)| *not_before).min();
-            let pause = earliest.unwrap_or_default().saturating_sub(elapsed).max(PAUSE);
-            environment::sleep(pause).await?;
-            elapsed += pause;
-        }
     }
 
     /// Decides whether a response ends the call. A refusal is returned only if no attempt can have taken
@@ -164,7 +269,7 @@ impl Client {
         reply: Reply,
         state: &CallState,
         elapsed: Duration,
-    ) -> Result<Next, Error> {
+    ) -> Result<Next, CallError> {
         let Reply {
             response,
             retry_after,
@@ -201,15 +306,15 @@ impl Client {
             return Ok(Next::FailOver { why, wait });
         }
         if is_in_doubt && precedes_deduplication(&answer) {
-            return Err(Error::NoAnswer(format!(
-                "{}: {why}; an earlier attempt got no answer",
-                request.action
+            return Err(CallError::no_answer(message!(
+                "{}: {why}; an earlier attempt got no answer", request.action;
+                why = why
             )));
         }
         Ok(Next::Return(response))
     }
 
-    pub(crate) fn report_if_long(&self, duration: Duration, what: &str) {
+    pub(crate) fn report_if_long(&self, duration: Duration, what: Message) {
         if let Some(Progress(progress)) = &self.progress
             && duration > LONG
         {
@@ -252,11 +357,8 @@ impl Client {
             if let Ok(result) = timeout(LONG, &mut attempt).await {
                 return result;
             }
-            progress(&format!(
-                "{}: {} has not answered yet",
-                request.action,
-                self.address(node)
-            ));
+            let address = self.address(node);
+            progress(format!("{}: {address} has not answered yet", request.action).into());
         }
     }
 }

@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 
+use causes::{Explain as _, message};
 use futures::future::BoxFuture;
 use ledger::base::canonical::Canonical as _;
 use ledger::model::reading::{MOST_EPOCHS, interpolate};
@@ -19,7 +20,7 @@ use protocol::signable::Write;
 use crate::credentials::Credentials;
 use crate::retry::Answered;
 use crate::signing::BUILT_ACTION;
-use crate::{ApiRequest, ApiResponse, Client, Error, RawResponse};
+use crate::{ApiRequest, ApiResponse, CallError, Client, RawResponse};
 
 /// The limit that a reading exceeded.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -95,11 +96,12 @@ impl Client {
             // A refusal would claim that nothing was booked.
             let why = match result {
                 Ok((node, response)) if response.is_ok() => return Ok((node, response)),
-                Ok((node, response)) => ApiResponse::of(response, self.address(node)).printed_message(),
-                Err(error) => error.to_string(),
+                Ok((node, response)) => ApiResponse::of(response, self.address(node)).reason(),
+                Err(error) => error.message(),
             };
-            Err(Error::NoAnswer(format!(
-                "the reading is booked up to the time {time}; send it again to book the rest, which failed: {why}"
+            Err(CallError::no_answer(message!(
+                "the reading is booked up to the time {time}; send it again to book the rest, which failed: {why}";
+                why = why
             )))
         })
     }
@@ -145,7 +147,7 @@ impl Client {
     }
 
     /// Looks up the last reading of the request's meter; `None` if it has none.
-    async fn gap_before(&self, node: usize, request: &ApiRequest) -> Result<Option<Gap>, Error> {
+    async fn gap_before(&self, node: usize, request: &ApiRequest) -> Result<Option<Gap>, CallError> {
         let Credentials::Key(signer) = &self.credentials else {
             return Ok(None);
         };
@@ -176,8 +178,8 @@ impl Client {
         let lookup = ApiRequest::of(&LastReading::new(sent.as_ref().unwrap_or(&meter)));
         let (node, response) = self.deliver(node, &lookup).await?;
         let now = Timestamp::ZERO.plus(response.now.unwrap_or(0));
-        let last: Option<CounterReading> =
-            ApiResponse::of(response, self.address(node)).parse(LastReading::NAME)?;
+        let response = ApiResponse::of(response, self.address(node)).require_ok(LastReading::NAME)?;
+        let last: Option<CounterReading> = response.parse(LastReading::NAME)?;
         Ok(last.and_then(|last| {
             Some(Gap {
                 meter: sent.filter(|sent| sent.as_str() == last.meter).unwrap_or(meter),

@@ -6,7 +6,7 @@ use protocol::{Call, ErrorDetail};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
-use crate::{ApiRequest, ApiResponse, Client, Error, RawResponse};
+use crate::{ApiRequest, ApiResponse, CallError, Client, Error, RawResponse};
 
 /// One result for each node, in the nodes' order.
 type PerNode<T> = Vec<Result<T, Error>>;
@@ -18,17 +18,15 @@ impl Client {
     /// As [`Client::call`]; [`Error::Refused`] for a refusal; [`Error::Impossible`] if the response doesn't
     /// fit its type.
     pub async fn fetch<R: Call>(&self, first: usize, request: &R) -> Result<R::Response, Error> {
-        let (node, response) = self.call_raw(first, &ApiRequest::of(request)).await?;
-        self.accept(node, response, R::NAME)?.decode()
+        Ok(self.call_typed::<R>(first, &ApiRequest::of(request)).await?)
     }
 
     /// Like [`Client::fetch`], but returns `None` if a node says that the requested item doesn't exist.
     pub async fn find<R: Call>(&self, first: usize, request: &R) -> Result<Option<R::Response>, Error> {
-        let (node, response) = self.call_raw(first, &ApiRequest::of(request)).await?;
-        if !response.is_ok() && ApiResponse::of(response.clone(), "").is_not_found() {
-            return Ok(None);
+        match self.call_typed::<R>(first, &ApiRequest::of(request)).await {
+            Err(error) if error.is_not_found() => Ok(None),
+            result => Ok(Some(result?)),
         }
-        self.accept(node, response, R::NAME)?.decode().map(Some)
     }
 
     /// Writes, with the failover of [`Client::call`]. Repeating it with the same idempotency key has no
@@ -43,24 +41,21 @@ impl Client {
         request: &R,
         key: impl Into<String>,
     ) -> Result<R::Response, Error> {
-        let (node, response) = self
-            .call_raw(first, &ApiRequest::of(request).with_key(key))
-            .await?;
-        self.accept(node, response, R::NAME)?.decode()
+        Ok(self
+            .call_typed::<R>(first, &ApiRequest::of(request).with_key(key))
+            .await?)
     }
 
     /// Like [`Client::fetch`], with one attempt at one node.
     pub async fn fetch_from<R: Call>(&self, node: usize, request: &R) -> Result<R::Response, Error> {
-        let response = self.send(node, &ApiRequest::of(request)).await?;
-        self.accept(node, response.map_err(Error::NoAnswer)?, R::NAME)?
-            .decode()
+        Ok(self.send_typed::<R>(node, &ApiRequest::of(request)).await?)
     }
 
     /// Like [`Client::fetch_from`], from the node's local state, which may be stale.
     pub async fn fetch_local_from<R: Call>(&self, node: usize, request: &R) -> Result<R::Response, Error> {
-        let response = self.send(node, &ApiRequest::of(request).local()).await?;
-        self.accept(node, response.map_err(Error::NoAnswer)?, R::NAME)?
-            .decode()
+        Ok(self
+            .send_typed::<R>(node, &ApiRequest::of(request).local())
+            .await?)
     }
 
     /// Reads from all nodes at once, like [`Client::request_all`].
@@ -75,6 +70,28 @@ impl Client {
         ))
     }
 
+    /// [`Client::call`] for a request that was made of an `R`.
+    #[doc(hidden)]
+    pub async fn call_typed<R: Call>(
+        &self,
+        first: usize,
+        request: &ApiRequest,
+    ) -> Result<R::Response, CallError> {
+        let (node, response) = self.call_raw(first, request).await?;
+        Ok(self.accept(node, response, R::NAME)?.decode()?)
+    }
+
+    /// [`Client::send`] for a request that was made of an `R`.
+    #[doc(hidden)]
+    pub async fn send_typed<R: Call>(
+        &self,
+        node: usize,
+        request: &ApiRequest,
+    ) -> Result<R::Response, CallError> {
+        let response = self.send(node, request).await?.map_err(Error::NoAnswer)?;
+        Ok(self.accept(node, response, R::NAME)?.decode()?)
+    }
+
     /// Turns a refusal or a pending write into an error. Other bodies stay bytes, since a JSON tree is slow
     /// and rounds large sums.
     fn accept<'a>(
@@ -82,7 +99,7 @@ impl Client {
         node: usize,
         response: RawResponse,
         action: &'a str,
-    ) -> Result<Success<'a>, Error> {
+    ) -> Result<Success<'a>, CallError> {
         #[derive(Deserialize)]
         struct Pending {
             #[serde(rename = "pending")]
@@ -91,7 +108,7 @@ impl Client {
         let node = self.address(node);
         let is_write = crate::request::is_write(action);
         if !response.is_ok() || (is_write && serde_json::from_slice::<Pending>(&response.body).is_ok()) {
-            ApiResponse::of(response.clone(), node).done(action)?;
+            ApiResponse::of(response.clone(), node).require_done(action)?;
         }
         Ok(Success {
             body: response.body,

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use causes::Failure;
-use gridseal_client::Client;
 use protocol::request::cluster;
 use protocol::response::node::certificate::AwaitedCertificate;
 use protocol::response::node::status::Status;
 
 use crate::poll::Poll;
+use crate::{Error, Session};
 
 /// How long to wait for the signatures of nodes that work.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -28,10 +27,10 @@ pub fn has_checked(status: &Status, index: u64) -> bool {
 
 /// The statuses of the nodes that respond. It gives working nodes a moment to sign a new block, so that they
 /// aren't named as missing.
-pub async fn statuses_after_signing(client: &Client) -> Result<Vec<Status>, Failure> {
+pub async fn statuses_after_signing(session: &Session) -> Result<Vec<Status>, Error> {
     let poll = Poll::new(PAUSE, TIMEOUT);
     loop {
-        let responses = client.fetch_local_all(&cluster::Status::new()).await?;
+        let responses = session.fetch_local_all(&cluster::Status::new()).await?;
         let statuses: Vec<Status> = responses.into_iter().flatten().collect();
         let is_signing = awaited(&statuses).is_some_and(|awaited| {
             let mut ready = statuses.iter().filter(|status| status.is_ready());

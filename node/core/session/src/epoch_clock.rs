@@ -1,10 +1,11 @@
 //! Tells which epoch it is, for `last` and for warnings.
 
-use causes::Failure;
-use gridseal_client::{ApiRequest, Client, simulated_nodes};
+use gridseal_client::{ApiRequest, simulated_nodes};
 use jiff::Timestamp;
 use protocol::request::cluster;
 use protocol::response::node::cluster::Genesis;
+
+use crate::{Error, Session};
 
 /// The word for the newest epoch that has ended.
 pub const LAST: &str = "last";
@@ -20,8 +21,8 @@ pub struct EpochClock {
 
 impl EpochClock {
     /// Asks a node for the epoch length, and notes the time.
-    pub async fn fetch(client: &Client) -> Result<Self, Failure> {
-        let response = client.call(0, &ApiRequest::of(&cluster::Genesis::new())).await?;
+    pub async fn fetch(session: &Session) -> Result<Self, Error> {
+        let response = session.call(0, &ApiRequest::of(&cluster::Genesis::new())).await?;
         // An idle ledger's time lags, so it is used only in a simulation, where this machine's clock means
         // nothing.
         let simulated = response.now.filter(|_| simulated_nodes().is_some());

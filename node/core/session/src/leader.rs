@@ -6,8 +6,8 @@
 
 use std::time::Duration;
 
-use causes::Failure;
-use gridseal_client::{ApiRequest, ApiResponse, Client, Error};
+use causes::{Explain as _, Kind};
+use gridseal_client::ApiRequest;
 use protocol::Call as _;
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
@@ -15,6 +15,7 @@ use tokio::time::timeout;
 
 use crate::poll::Poll;
 use crate::wait_notice::WaitNotice;
+use crate::{Error, Response, Session};
 
 /// How long a command that needs a leader waits for one.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -37,12 +38,12 @@ pub struct View {
 }
 
 impl View {
-    fn of(position: usize, response: Result<ApiResponse, String>) -> Result<View, Error> {
-        let response = response.map_err(Error::NoAnswer)?;
+    fn of(position: usize, response: Result<Response, String>) -> Result<View, Error> {
+        let response = response.map_err(Error::silence)?;
         if matches!(response.status, 429 | 503) {
-            return Err(Error::NoAnswer(response.explanation()));
+            return Err(Error::silence(response.explanation()));
         }
-        let no_time = || Error::NoAnswer(format!("{} didn't report the ledger's time", response.node));
+        let no_time = || Error::silence(format!("{} didn't report the ledger's time", response.node));
         let now = response.now.ok_or_else(no_time);
         Ok(View {
             position,
@@ -53,8 +54,8 @@ impl View {
 }
 
 /// Asks all nodes for their status. The results are in the client's order.
-pub async fn views(client: &Client) -> Result<Vec<Result<View, Error>>, Failure> {
-    let responses = client
+pub async fn views(session: &Session) -> Result<Vec<Result<View, Error>>, Error> {
+    let responses = session
         .request_all(&ApiRequest::of(&cluster::Status::new()))
         .await?;
     let responses = responses.into_iter().enumerate();
@@ -75,30 +76,34 @@ pub fn rank(status: &Status) -> impl Ord + use<> {
 }
 
 /// The view of the best-informed node that responds. Its leader is not confirmed.
-pub async fn best_view(client: &Client) -> Result<View, Failure> {
-    let views = views(client).await?.into_iter();
+pub async fn best_view(session: &Session) -> Result<View, Error> {
+    let views = views(session).await?.into_iter();
     // Among errors, prefer one that may be temporary, so that the caller retries.
     let best = views.max_by_key(|view| {
-        let is_temporary = matches!(view, Err(Error::NoAnswer(_)));
+        let is_temporary = view
+            .as_ref()
+            .is_err_and(|error| error.kind() == Kind::Unavailable);
         (view.as_ref().ok().map(|view| rank(&view.status)), is_temporary)
     });
     match best {
         Some(Ok(view)) => Ok(view),
-        Some(Err(Error::NoAnswer(why))) => Err(Failure::Unavailable(format!("no node responded: {why}"))),
-        Some(Err(error)) => Err(error.into()),
-        None => Err(Failure::Usage("there are no nodes to contact".to_owned())),
+        Some(Err(error)) if error.kind() == Kind::Unavailable => {
+            Err(Error::NoNodeResponded { why: error.message() })
+        }
+        Some(Err(error)) => Err(error),
+        None => Err(Error::NoNodes),
     }
 }
 
 /// Has a majority confirm the leader that the node at `position` named in `before`. Returns that node's view
 /// afterwards, which reflects every write acknowledged before this call, or `None` if the leader wasn't
 /// confirmed.
-pub async fn confirm(client: &Client, position: usize, before: &Status) -> Option<View> {
+pub async fn confirm(session: &Session, position: usize, before: &Status) -> Option<View> {
     if !is_serving(before) {
         return None;
     }
     let send = async |request| {
-        timeout(CONFIRMATION, client.request(position, &request))
+        timeout(CONFIRMATION, session.request(position, &request))
             .await
             .ok()?
             .ok()
@@ -114,56 +119,54 @@ pub async fn confirm(client: &Client, position: usize, before: &Status) -> Optio
 }
 
 /// Waits for a confirmed leader, and returns the view of a node that is up to date.
-pub async fn wait(client: &Client) -> Result<View, Failure> {
-    require_within(client, TIMEOUT).await
+pub async fn wait(session: &Session) -> Result<View, Error> {
+    require_within(session, TIMEOUT).await
 }
 
 /// Like [`wait`], with this time limit.
-pub async fn require_within(client: &Client, limit: Duration) -> Result<View, Failure> {
-    let view = wait_within(client, limit).await?;
+pub async fn require_within(session: &Session, limit: Duration) -> Result<View, Error> {
+    let view = wait_within(session, limit).await?;
     match view.status.leader {
         Some(_) => Ok(view),
-        None => Err(Failure::Unavailable(no_leader(&view.status))),
+        None => Err(no_leader(&view.status)),
     }
 }
 
 /// Like [`wait`], for commands that also work without a majority. After a few seconds it returns the best
 /// view, with no leader.
-pub async fn wait_briefly(client: &Client) -> Result<View, Failure> {
-    wait_within(client, ELECTION).await
+pub async fn wait_briefly(session: &Session) -> Result<View, Error> {
+    wait_within(session, ELECTION).await
 }
 
 /// Like [`wait_briefly`], with this time limit.
-pub async fn wait_within(client: &Client, limit: Duration) -> Result<View, Failure> {
+pub async fn wait_within(session: &Session, limit: Duration) -> Result<View, Error> {
     let poll = Poll::new(PAUSE, limit);
-    let notice = WaitNotice::new();
+    let notice = WaitNotice::new(session.reporter());
     loop {
-        let mut best = best_view(client).await;
+        let mut best = best_view(session).await;
         let why = match &mut best {
             Ok(view) => {
-                if let Some(confirmed) = confirm(client, view.position, &view.status).await {
+                if let Some(confirmed) = confirm(session, view.position, &view.status).await {
                     return Ok(confirmed);
                 }
                 view.status.leader = None;
-                no_leader(&view.status)
+                no_leader(&view.status).message()
             }
-            Err(Failure::Unavailable(why)) => why.clone(),
+            Err(error) if error.kind() == Kind::Unavailable => error.message(),
             Err(_) => return best,
         };
         if !poll.again().await {
             return best;
         }
-        notice.on(&why);
+        notice.on(why);
     }
 }
 
-fn no_leader(status: &Status) -> String {
-    let reason = status.missing.first();
-    let reason = reason.map(|why| format!(" (node {}: {why})", status.node));
-    format!(
-        "the cluster has no leader that a majority has confirmed{}",
-        reason.unwrap_or_default()
-    )
+fn no_leader(status: &Status) -> Error {
+    Error::NoLeader {
+        node: status.node,
+        reason: status.missing.first().cloned(),
+    }
 }
 
 /// A response for tests: that of a ready leader of three nodes, with these `fields` replaced.

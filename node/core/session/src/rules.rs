@@ -1,21 +1,21 @@
 //! Which rules a cluster uses, and whether it could adopt newer ones.
 
-use causes::Failure;
-use gridseal_client::Client;
+use causes::{Command, Message, message};
 use protocol::response::node::status::RulesStatus;
 
 use crate::leader;
+use crate::{Error, Session};
 
 /// The rules according to a node that is up to date.
-pub async fn known(client: &Client) -> Result<RulesStatus, Failure> {
-    Ok(leader::wait(client).await?.status.rules)
+pub async fn known(session: &Session) -> Result<RulesStatus, Error> {
+    Ok(leader::wait(session).await?.status.rules)
 }
 
 /// Advice on adopting newer rules; empty if there are none.
-pub fn hint(rules: &RulesStatus) -> String {
+pub fn hint(rules: &RulesStatus) -> Message {
     let newest = rules.newest;
     if newest <= rules.in_force {
-        return String::new();
+        return Message::default();
     }
 
     let mut reason = String::new();
@@ -34,13 +34,12 @@ pub fn hint(rules: &RulesStatus) -> String {
                 "{reason} Rules {newest} can be adopted once these nodes run a build that supports them: {}.",
                 nodes.join(", ")
             )
+            .into()
         }
-        _ => {
-            format!(
-                "{reason} All nodes support rules {newest}; to adopt them: {}",
-                ::causes::Command::new("rules adopt").operand(newest).printed()
-            )
-        }
+        _ => message!(
+            "{reason} All nodes support rules {newest}; to adopt them: {adopt}";
+            adopt = Command::new("rules adopt").operand(newest)
+        ),
     }
 }
 
@@ -60,7 +59,7 @@ mod tests {
                 guessable_values: false,
             })
         };
-        assert_eq!(of(3, &[]), "");
+        assert_eq!(of(3, &[]).text, "");
         assert!(of(2, &[]).says(phrase!("recommended")));
         assert!(of(1, &[]).ends_with("gridseal rules adopt 3"));
         assert!(of(1, &[2, 3]).says_last(phrase!("supports them: 2, 3.")));

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use causes::Failure;
-use gridseal_client::{ApiRequest, Client};
-use proofs::epoch_text;
+use gridseal_client::ApiRequest;
 use protocol::Call as _;
 use protocol::request::balancing::{DueForCaps, Epochs, SealEpoch, SealEpochs};
 use protocol::response::books::epoch::EpochSummary;
@@ -12,8 +10,8 @@ use protocol::response::books::seal::EpochResult;
 use serde_json::json;
 
 use crate::epoch_clock::EpochClock;
-use crate::held;
 use crate::idempotency::random_key;
+use crate::{Error, Session};
 
 /// The most that `balancing.epochs` returns.
 const PAGE: usize = 1_000;
@@ -29,11 +27,11 @@ pub struct EpochList {
 
 impl EpochList {
     /// Lists these epochs, which must be ascending.
-    pub async fn read(client: &Client, mut epochs: &[u64]) -> Result<Self, Failure> {
+    pub async fn read(session: &Session, mut epochs: &[u64]) -> Result<Self, Error> {
         let mut list = Self::default();
         while let Some(last) = epochs.last() {
             let ask = ApiRequest::of(&Epochs::new().before(last + 1).limit(PAGE));
-            let answer = client.call(0, &ask).await?;
+            let answer = session.call(0, &ask).await?;
             list.node.clone_from(&answer.node);
             let page: Vec<EpochSummary> = answer.parse(&ask.action)?;
             let oldest = page.get(PAGE - 1).map_or(0, |listed| listed.epoch);
@@ -63,12 +61,12 @@ impl EpochList {
 }
 
 /// Those of these consecutive epochs that need no seal, including empty ones.
-pub async fn needing_no_seal(client: &Client, epochs: &[u64]) -> Result<BTreeSet<u64>, Failure> {
+pub async fn needing_no_seal(session: &Session, epochs: &[u64]) -> Result<BTreeSet<u64>, Error> {
     let mut found = BTreeSet::new();
     for page in epochs.chunks(PAGE) {
         let end = page[page.len() - 1] + 1;
         let request = Epochs::new().before(end).limit(page.len()).empty(true);
-        let listed = client.fetch(0, &request).await?;
+        let listed = session.fetch(0, &request).await?;
         let up_to_date = listed.iter().filter(|listed| listed.up_to_date == Some(true));
         found.extend(up_to_date.map(|listed| listed.epoch));
     }
@@ -79,18 +77,18 @@ pub async fn needing_no_seal(client: &Client, epochs: &[u64]) -> Result<BTreeSet
 /// key.
 ///
 /// # Errors
-/// `Refused` if an epoch can't be sealed completely.
+/// [`Error::Held`] if an epoch can't be sealed completely.
 pub async fn seal_epochs(
-    client: &Client,
+    session: &Session,
     node: usize,
     mut epochs: &[u64],
     key: &str,
-) -> Result<Vec<u64>, Failure> {
+) -> Result<Vec<u64>, Error> {
     let mut sealed = Vec::new();
     while !epochs.is_empty() {
-        let done = seal_some(client, node, epochs, key).await?;
+        let done = seal_some(session, node, epochs, key).await?;
         for result in &done {
-            require_complete(client, result).await?;
+            require_complete(session, result).await?;
             sealed.extend((result.seals != 0).then_some(result.epoch));
         }
         epochs = &epochs[done.len()..];
@@ -99,61 +97,56 @@ pub async fn seal_epochs(
 }
 
 /// The next epochs that need a seal because of a lifetime cap. The request then continues after them.
-pub async fn next_due_for_caps(client: &Client, request: &mut DueForCaps) -> Result<Vec<u64>, Failure> {
-    let response = client.call(0, &ApiRequest::of(&*request)).await?;
-    // A node of 0.12.0 lacks the action, and so its cluster has no such caps.
-    if response.code() == "unknown_action" {
-        return Ok(Vec::new());
-    }
-
-    let epochs: Vec<u64> = response.parse(DueForCaps::NAME)?;
+pub async fn next_due_for_caps(session: &Session, request: &mut DueForCaps) -> Result<Vec<u64>, Error> {
+    let epochs = session.fetch(0, &*request).await?;
     request.after = epochs.last().copied();
     Ok(epochs)
 }
 
 /// Seals the epochs whose lifetime caps have changed, and returns the number that got new seals.
-pub async fn seal_changed_caps(client: &Client, node: usize) -> Result<usize, Failure> {
+pub async fn seal_changed_caps(session: &Session, node: usize) -> Result<usize, Error> {
     let mut request = DueForCaps::new();
     let mut sealed = 0;
     loop {
-        let epochs = next_due_for_caps(client, &mut request).await?;
+        let epochs = next_due_for_caps(session, &mut request).await?;
         if epochs.is_empty() {
             return Ok(sealed);
         }
-        sealed += seal_epochs(client, node, &epochs, &random_key()?).await?.len();
+        sealed += seal_epochs(session, node, &epochs, &random_key()?).await?.len();
     }
 }
 
 /// Fails if the epoch has assets that could not be sealed.
-pub async fn require_complete(client: &Client, result: &EpochResult) -> Result<(), Failure> {
+pub async fn require_complete(session: &Session, result: &EpochResult) -> Result<(), Error> {
     if result.held.is_empty() {
         return Ok(());
     }
 
-    let epoch_ms = EpochClock::fetch(client).await?.epoch_ms;
-    Err(Failure::Refused(format!(
-        "the epoch at {} could not be sealed completely: {}",
-        epoch_text::start(result.epoch, epoch_ms),
-        held::describe(&result.held, result.epoch, epoch_ms)
-    )))
+    let epoch_ms = EpochClock::fetch(session).await?.epoch_ms;
+    Err(Error::Held {
+        epoch: result.epoch,
+        epoch_ms,
+        assets: result.held.clone(),
+    })
 }
 
 /// Seals as many of these epochs as the node takes in one request, and returns their results. `epochs` must
 /// not be empty.
 pub async fn seal_some(
-    client: &Client,
+    session: &Session,
     node: usize,
     epochs: &[u64],
     key: &str,
-) -> Result<Vec<EpochResult>, Failure> {
-    let results = client.write(node, &SealEpochs::new(epochs.to_vec()), key).await?;
+) -> Result<Vec<EpochResult>, Error> {
+    let results = session
+        .write(node, &SealEpochs::new(epochs.to_vec()), key)
+        .await?;
     let covered: Vec<u64> = results.iter().map(|result| result.epoch).collect();
     if covered.is_empty() || !epochs.starts_with(&covered) {
-        return Err(Failure::Broken(format!(
-            "{}: unexpected answer: {}",
-            SealEpochs::NAME,
-            json!(results)
-        )));
+        return Err(Error::UnexpectedAnswer {
+            action: SealEpochs::NAME,
+            answer: json!(results).to_string(),
+        });
     }
     Ok(results)
 }
@@ -161,15 +154,15 @@ pub async fn seal_some(
 /// Seals one epoch, or its part `under` an asset, and returns the result in the form of
 /// `balancing.sealEpochs`.
 pub async fn seal_one(
-    client: &Client,
+    session: &Session,
     node: usize,
     epoch: u64,
     under: Option<&str>,
     key: &str,
-) -> Result<EpochResult, Failure> {
+) -> Result<EpochResult, Error> {
     let mut request = SealEpoch::new(epoch).brief(true);
     request.under = under.map(str::to_owned);
-    let sealed = client.write(node, &request, format!("{key}-{epoch}")).await?;
+    let sealed = session.write(node, &request, format!("{key}-{epoch}")).await?;
     Ok(EpochResult {
         epoch,
         index: sealed.index,

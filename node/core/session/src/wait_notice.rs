@@ -1,13 +1,15 @@
-//! Prints what a command is waiting for, at growing intervals.
+//! Reports what a command is waiting for, at growing intervals.
 
 use std::time::Duration;
 
-use gridseal_client::Client;
+use causes::Message;
 use parking_lot::Mutex;
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
-use terminal::errln;
+use reporter::{Event, Reporter};
 use tokio::time::{Instant, sleep};
+
+use crate::Session;
 
 /// The delay before the first notice.
 const FIRST: Duration = Duration::from_secs(5);
@@ -16,9 +18,12 @@ const LEADER_CHECK: Duration = Duration::from_secs(3);
 /// The longest interval between notices.
 const LONGEST: Duration = Duration::from_secs(60);
 
-/// Prints what is being waited for, with exponential backoff.
+/// Reports what is being waited for, with exponential backoff.
 #[derive(Debug)]
-pub struct WaitNotice(Mutex<Backoff>);
+pub struct WaitNotice {
+    backoff: Mutex<Backoff>,
+    reporter: Reporter,
+}
 
 #[derive(Debug, Clone, Copy)]
 struct Backoff {
@@ -26,46 +31,42 @@ struct Backoff {
     pause: Duration,
 }
 
-impl Default for WaitNotice {
-    fn default() -> Self {
-        Self::new()
-    }
-}
-
 impl WaitNotice {
     /// Starts the timer.
-    pub fn new() -> Self {
-        Self(Mutex::new(Backoff {
+    pub fn new(reporter: &Reporter) -> Self {
+        let backoff = Backoff {
             last: Instant::now(),
             pause: FIRST,
-        }))
+        };
+        Self {
+            backoff: Mutex::new(backoff),
+            reporter: reporter.clone(),
+        }
     }
 
-    /// Prints the notice if one is due. It may be called at any rate.
-    pub fn on(&self, what: &str) {
-        if self.0.lock().due(Instant::now()) {
-            errln!("Still waiting: {what}");
+    /// Reports the wait if a notice is due. It may be called at any rate.
+    pub fn on(&self, what: impl Into<Message>) {
+        if self.backoff.lock().due(Instant::now()) {
+            self.reporter.report(Event::Waiting(what.into()));
         }
     }
 }
 
-/// Makes a client say what its slow calls are waiting for.
-pub fn with_notices(client: Client) -> Client {
-    let notice = WaitNotice::new();
-    client.with_progress(move |what| notice.on(&terminal::printable(what)))
+/// Makes a session report what its slow calls are waiting for.
+pub fn with_notices(session: Session) -> Session {
+    let notice = WaitNotice::new(session.reporter());
+    session.map_client(|client| client.with_progress_messages(move |what| notice.on(what)))
 }
 
-/// Awaits `work`, and says once if it lacks a leader. A node holds a request while it waits for one, so the
+/// Awaits `work`, and reports once if it lacks a leader. A node holds a request while it waits for one, so the
 /// client sees only silence.
-pub async fn noting_missing_leader<T>(client: &Client, work: impl Future<Output = T>) -> T {
+pub async fn noting_missing_leader<T>(session: &Session, work: impl Future<Output = T>) -> T {
     let watch = async {
         sleep(LEADER_CHECK).await;
-        while !lacks_leader(client).await {
+        while !lacks_leader(session).await {
             sleep(LEADER_CHECK).await;
         }
-        errln!(
-            "Still waiting: the nodes that respond have no leader. Electing one needs a majority that runs and is connected."
-        );
+        session.reporter().report(Event::WaitingForLeader);
         std::future::pending().await
     };
 
@@ -76,8 +77,8 @@ pub async fn noting_missing_leader<T>(client: &Client, work: impl Future<Output 
     }
 }
 
-async fn lacks_leader(client: &Client) -> bool {
-    let responses = client.fetch_local_all(&cluster::Status::new()).await;
+async fn lacks_leader(session: &Session) -> bool {
+    let responses = session.fetch_local_all(&cluster::Status::new()).await;
     let statuses = Vec::from_iter(responses.unwrap_or_default().into_iter().flatten());
     let has_none = |status: &Status| status.leader.is_none() || !status.majority;
     !statuses.is_empty() && statuses.iter().all(has_none)

@@ -3,61 +3,66 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use causes::Failure;
 use futures::future::join_all;
-use gridseal_client::{Client, simulated_nodes};
+use gridseal_client::simulated_nodes;
 use jiff::tz::TimeZone;
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
 
+use crate::{Error, Session};
+
 /// How long the other nodes may take to report their zones.
 const OTHERS_TIMEOUT: Duration = Duration::from_secs(1);
 
+impl Session {
+    /// The zone of the user's dates and times: the [chosen one](Session::with_zone), or else the cluster's.
+    pub async fn zone(&self) -> Result<TimeZone, Error> {
+        match self.chosen_zone() {
+            Some(zone) => Ok(zone.clone()),
+            None => of_cluster(self).await,
+        }
+    }
+}
+
 /// The zone that the nodes report, or UTC if none does. A node that was set up or upgraded later than the
 /// others may lack it.
-pub async fn of_cluster(client: &Client) -> Result<TimeZone, Failure> {
+async fn of_cluster(session: &Session) -> Result<TimeZone, Error> {
     // A simulated cluster has none, and its runs must not depend on this machine's timers.
     if simulated_nodes().is_some() {
         return Ok(TimeZone::UTC);
     }
 
     // Only this call waits for a node and reports its errors.
-    let first = client.fetch(0, &cluster::Status::new()).await?;
-    let others = all_statuses(client).await;
+    let first = session.fetch(0, &cluster::Status::new()).await?;
+    let others = all_statuses(session).await;
     let Some(name) = agreed_name(others.into_iter().chain([first]))? else {
         return Ok(TimeZone::UTC);
     };
-    parse(&name).map_err(|_| {
-        Failure::Usage(format!(
-            "this build doesn't know the cluster's time zone {name:?}; name another with --zone"
-        ))
-    })
+    parse(&name).map_err(|_| Error::UnknownZone { name })
 }
 
 /// The statuses of the nodes that respond in time. A client of a single node asks that one for the others'.
-async fn all_statuses(client: &Client) -> Vec<Status> {
-    if client.len() == 1 {
+async fn all_statuses(session: &Session) -> Vec<Status> {
+    if session.len() == 1 {
         let request = cluster::Nodes::new();
-        let survey = tokio::time::timeout(OTHERS_TIMEOUT, client.fetch_local_from(0, &request)).await;
+        let survey = tokio::time::timeout(OTHERS_TIMEOUT, session.fetch_local_from(0, &request)).await;
         let nodes = survey.into_iter().flatten().flat_map(|survey| survey.nodes);
         return nodes.filter_map(|node| node.status).collect();
     }
 
     let request = cluster::Status::new();
-    let ask = |node| tokio::time::timeout(OTHERS_TIMEOUT, client.fetch_local_from(node, &request));
-    let answers = join_all((0..client.len()).map(ask)).await;
+    let ask = |node| tokio::time::timeout(OTHERS_TIMEOUT, session.fetch_local_from(node, &request));
+    let answers = join_all((0..session.len()).map(ask)).await;
     answers.into_iter().flatten().flatten().collect()
 }
 
 /// While a zone is being changed node by node, a date would otherwise depend on who answers.
-fn agreed_name(statuses: impl IntoIterator<Item = Status>) -> Result<Option<String>, Failure> {
+fn agreed_name(statuses: impl IntoIterator<Item = Status>) -> Result<Option<String>, Error> {
     let mut names = BTreeSet::from_iter(statuses.into_iter().filter_map(|status| status.time_zone));
     if names.len() > 1 {
-        let quoted = formatting::list(names.iter().map(|name| format!("{name:?}")));
-        return Err(Failure::Refused(format!(
-            "the nodes have different time zones ({quoted}), so nothing was done; choose one with --zone, or give all nodes the same \
-             file `time-zone` and restart them"
-        )));
+        return Err(Error::ZonesDiffer {
+            names: Vec::from_iter(names),
+        });
     }
     Ok(names.pop_first())
 }

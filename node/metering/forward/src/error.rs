@@ -3,7 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
-use causes::Message;
+use causes::{Explain, Failure, Message};
 
 /// An error that ends the forwarder. Everything else is reported, and it continues.
 #[derive(Debug, thiserror::Error)]
@@ -40,13 +40,13 @@ impl Error {
     }
 }
 
-impl From<Error> for causes::Failure {
-    fn from(error: Error) -> Self {
-        match error {
-            Error::Cluster(error) => error.into(),
-            Error::Reversed(message) => Self::Usage(message.printed()),
-            Error::Unsaved(_) => Self::Broken(error.to_string()),
-            _ => Self::Usage(error.to_string()),
+impl Explain for Error {
+    fn explain(&self) -> Failure {
+        match self {
+            Error::Cluster(error) => error.explain(),
+            Error::Reversed(message) => Failure::usage(message),
+            Error::Unsaved(_) => Failure::broken(self.to_string()),
+            _ => Failure::usage(self.to_string()),
         }
     }
 }

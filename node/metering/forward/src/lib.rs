@@ -24,9 +24,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use causes::{Command, message};
-use gridseal_client::Client;
 use ledger::crypto::digest::digest;
 use parking_lot::Mutex;
+use session::Session;
 use site::Site;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
@@ -44,7 +44,7 @@ use store::Store;
 /// # Errors
 /// It can't start, or it ends with readings that are unsaved. At the end of standard input, also if totals
 /// still wait, or if it has noticed a recovery and can't finish sending the lost totals again.
-pub async fn run(config: &Config, client: &Client, stop: impl Future<Output = ()>) -> Result<(), Error> {
+pub async fn run(config: &Config, client: &Session, stop: impl Future<Output = ()>) -> Result<(), Error> {
     let new = new_site(config)?.with_client_id(derived_client_id(config));
     let (store, site) = Store::open(&config.data, new)?;
     check_directions(config, &site)?;

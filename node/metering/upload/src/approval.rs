@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use causes::Failure;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use import::{Change, Window};
 use ledger::model::allowance::Allowance;
 use ledger::{Action, Epoch};
 use protocol::request::access::Withdraw;
 use protocol::response::Hex;
+use session::Session;
 use session::idempotency::random_key;
 use terminal::thousands;
 
@@ -29,7 +30,7 @@ impl Remainder {
         for change in changes {
             let meter = &window.meters[change.entry.meter];
             let (Ok(id), Ok(epoch)) = (meter.parse(), Epoch::new(change.entry.epoch)) else {
-                return Err(Failure::Usage(format!(
+                return Err(Failure::usage(format!(
                     "meter {meter:?} has an id or a date that the ledger doesn't accept"
                 )));
             };
@@ -44,7 +45,7 @@ impl Remainder {
 
     /// Replaces the waiting batch with one request for the whole remainder, and says what to do next. `None`
     /// if the batch stays, because it is all that remains or the cluster has rules 2.
-    pub async fn request(self, client: &Client, batch: &Waiting) -> Result<Option<String>, Failure> {
+    pub async fn request(self, client: &Session, batch: &Waiting) -> Result<Option<String>, Failure> {
         let count: u64 = self.0.values().map(|sums| sums.count).sum();
         if count <= batch.values as u64 {
             return Ok(None);
@@ -54,7 +55,7 @@ impl Remainder {
         if answer.code() == "rules_too_old" {
             return Ok(None);
         }
-        let state = answer.pending().unwrap_or_else(|| "granted".to_owned());
+        let state = answer.pending().unwrap_or_else(|| "granted".into());
         answer.ok("the request to book old values")?;
         // If this is refused, the batch was approved in the meantime.
         let withdrawal = ApiRequest::of(&Withdraw::new(batch.digest)).with_key(random_key()?);

@@ -4,25 +4,26 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use causes::{Failure, printed};
-use gridseal_client::Client;
 use meters::Clock;
 use protocol::response::books::epoch::EpochSummary;
+use session::Session;
 use session::poll::Poll;
 use session::sealing::EpochList;
-use terminal::progress::Progress;
 
 const PAUSE: Duration = Duration::from_millis(250);
 /// How long to wait while the cluster certifies none of them.
 const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Shows the progress, and fails if none of the epochs is certified for two minutes.
-pub async fn wait(client: &Client, mut epochs: BTreeSet<u64>, clock: &Clock) -> Result<(), Failure> {
+pub async fn wait(client: &Session, mut epochs: BTreeSet<u64>, clock: &Clock) -> Result<(), Failure> {
     remove_certified(client, &mut epochs).await?;
-    let progress = Progress::new("quarter-hours certified", epochs.len() as u64);
+    let progress = client
+        .reporter()
+        .progress("quarter-hours certified", epochs.len() as u64);
     let mut poll = Poll::new(PAUSE, STALL_TIMEOUT);
     while let Some(first) = epochs.first() {
         if !poll.again().await {
-            return Err(Failure::Unavailable(format!(
+            return Err(Failure::unavailable(format!(
                 "the values are booked, but {} quarter-hours from {} on are not certified. `{status}` shows held assets and \
                  missing nodes; run this import again to go on waiting",
                 epochs.len(),
@@ -41,7 +42,7 @@ pub async fn wait(client: &Client, mut epochs: BTreeSet<u64>, clock: &Clock) -> 
     Ok(())
 }
 
-async fn remove_certified(client: &Client, epochs: &mut BTreeSet<u64>) -> Result<(), Failure> {
+async fn remove_certified(client: &Session, epochs: &mut BTreeSet<u64>) -> Result<(), Failure> {
     let list = EpochList::read(client, &Vec::from_iter(epochs.iter().copied())).await?;
     for listed in list.used.iter().filter(|listed| is_certified(listed)) {
         epochs.remove(&listed.epoch);

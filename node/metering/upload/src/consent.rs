@@ -40,6 +40,6 @@ impl Consent {
         if json {
             causes::print_json(&open);
         }
-        Err(causes::stop(undone, &open))
+        Err(Failure::stopped(undone, &open))
     }
 }

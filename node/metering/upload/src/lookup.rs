@@ -9,13 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use causes::Failure;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use import::{Entry, Stored, Window, tidy};
 use protocol::Call;
 use protocol::request::asset;
 use protocol::request::balancing::{Course, Journal, Metered};
 use protocol::request::metering::LastReading;
 use protocol::response::books::statement::{Booking, MeteredEpoch};
+use session::Session;
 use session::sealing::EpochList;
 use terminal::text;
 
@@ -34,7 +35,7 @@ type Cell = (u64, usize);
 
 /// Reads the ledger for one window.
 pub struct Lookup<'a> {
-    client: &'a Client,
+    client: &'a Session,
     window: &'a Window,
     /// The places of the window's meters.
     places: BTreeMap<&'a str, usize>,
@@ -69,7 +70,7 @@ pub fn batches(mut entries: &[Entry]) -> impl Iterator<Item = &[Entry]> {
 
 impl<'a> Lookup<'a> {
     /// Finds out which of the window's epochs and meters have statements.
-    pub async fn new(client: &'a Client, window: &'a Window) -> Result<Self, Failure> {
+    pub async fn new(client: &'a Session, window: &'a Window) -> Result<Self, Failure> {
         let epochs = window.entries.chunk_by(|one, other| one.epoch == other.epoch);
         let list = EpochList::read(client, &Vec::from_iter(epochs.map(|entries| entries[0].epoch))).await?;
         let mut lookup = Self {
@@ -226,7 +227,7 @@ impl<'a> Lookup<'a> {
 }
 
 fn unasked(what: &str) -> Failure {
-    Failure::Broken(format!(
+    Failure::broken(format!(
         "{}: the response has {what} that the request didn't name",
         Metered::NAME
     ))
@@ -243,7 +244,7 @@ fn metered_by(statement: &Booking) -> Option<Cow<'_, str>> {
 
 /// The meters that nobody has set up. Each takes a request.
 pub async fn new_meters<'m>(
-    client: &Client,
+    client: &Session,
     meters: impl Iterator<Item = &'m str>,
 ) -> Result<Vec<&'m str>, Failure> {
     let check = |meter| async move {
@@ -261,7 +262,7 @@ pub async fn new_meters<'m>(
 
 /// Names the meters that nobody has set up. An exchanged meter often has a new id, and its values then reach
 /// no contract.
-pub async fn note_new_meters(client: &Client, meters: impl Iterator<Item = &str>) -> Result<(), Failure> {
+pub async fn note_new_meters(client: &Session, meters: impl Iterator<Item = &str>) -> Result<(), Failure> {
     const CHECKED: usize = 2_000;
     const NAMED: usize = 10;
     let new = new_meters(client, meters.take(CHECKED)).await?;

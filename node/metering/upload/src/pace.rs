@@ -4,7 +4,8 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use causes::Failure;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
+use session::Session;
 use session::poll::Poll;
 
 /// The number of sealed but unarchived values above which the import pauses, to limit the nodes' memory.
@@ -31,7 +32,7 @@ pub(crate) struct Pace {
 
 impl Pace {
     /// Counts an epoch that was sealed, and waits until there is room for more.
-    pub(crate) async fn sealed(&mut self, client: &Client, values: u64) -> Result<(), Failure> {
+    pub(crate) async fn sealed(&mut self, client: &Session, values: u64) -> Result<(), Failure> {
         self.waiting.push_back(values);
         self.values += values;
         self.since_look += values;
@@ -67,7 +68,7 @@ impl Pace {
 }
 
 /// Epochs in the archive of the node that has the fewest; `None` if no node says so.
-async fn archived(client: &Client) -> Result<Option<u64>, Failure> {
+async fn archived(client: &Session) -> Result<Option<u64>, Failure> {
     let mut least = None;
     // Nodes that are down or cut off are skipped: they receive no entries, so their memory doesn't grow.
     for reply in client

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use causes::Failure;
 use meters::{Draft, Layout, Report, Value};
-use terminal::progress::Progress;
+use reporter::{Progress, Reporter};
 
 const MEGABYTE: u64 = 1_000_000;
 /// The total file size from which progress is shown.
@@ -16,10 +16,10 @@ const LARGE: u64 = 20 * MEGABYTE;
 pub(crate) struct Reading(Option<Progress>);
 
 impl Reading {
-    pub(crate) fn of(files: &[PathBuf]) -> Self {
+    pub(crate) fn of(files: &[PathBuf], reporter: &Reporter) -> Self {
         let sizes = files.iter().filter_map(|path| std::fs::metadata(path).ok());
         let bytes: u64 = sizes.map(|file| file.len()).sum();
-        Self((bytes >= LARGE).then(|| Progress::new("MB read", bytes / MEGABYTE)))
+        Self((bytes >= LARGE).then(|| reporter.progress("MB read", bytes / MEGABYTE)))
     }
 
     /// Reads a file.
@@ -29,7 +29,7 @@ impl Reading {
         layout: &Layout,
         sink: &mut dyn FnMut(Value),
     ) -> Result<Report, Failure> {
-        let failed = |error: meters::Error| Failure::Usage(format!("{}: {error}", path.display()));
+        let failed = |error: meters::Error| Failure::usage(format!("{}: {error}", path.display()));
         let file = File::open(path).map_err(|error| failed(error.into()))?;
         let counted = Counted {
             file,

@@ -9,13 +9,12 @@ use std::mem::take;
 use std::ops::RangeInclusive;
 
 use ::causes::Failure;
-use gridseal_client::Client;
 use import::{Adjoining, Change, Counts, Entry, Findings, Overruled, Planner, Shares, Stored, Window};
 use protocol::request::cluster::Status;
 use serde_json::json;
+use session::Session;
 use session::seal_right;
 use session::sealing::EpochList;
-use terminal::progress::Progress;
 use terminal::{causes, text, thousands};
 
 use crate::advice::{self, LateMeters};
@@ -48,7 +47,7 @@ pub struct Booked {
 
 impl Booked {
     /// How to get late values into the bills. `counts` has the number of imported values by epoch.
-    pub async fn sealing_advice(&self, client: &Client, counts: &Counts) -> Option<String> {
+    pub async fn sealing_advice(&self, client: &Session, counts: &Counts) -> Option<String> {
         if self.late == 0 || self.sealed > 0 {
             return None;
         }
@@ -112,7 +111,7 @@ impl fmt::Display for Booked {
 /// The files of one command on their way into a cluster.
 pub struct Booking<'a> {
     /// A client of the cluster.
-    pub client: &'a Client,
+    pub client: &'a Session,
     /// The files.
     pub sources: &'a Sources<'a>,
     /// The number of their values in each epoch.
@@ -136,7 +135,7 @@ impl<'a> Booking<'a> {
         let Booking { client, sources, .. } = *self;
         let ranges = import::ranges(self.counts);
         let mut values_left = self.counts.values().sum();
-        let progress = Progress::new("values", values_left);
+        let progress = self.client.reporter().progress("values", values_left);
         let mut sender = Sender::new(client, &progress).await;
 
         let is_flow_given = sources.layouts.iter().any(|layout| layout.options.flow.is_some());
@@ -184,7 +183,7 @@ impl<'a> Booking<'a> {
             if let Some(batch) = sender.waiting.get() {
                 let remainder = self.remainder(&ranges[place..], &mut planning).await?;
                 if let Some(message) = remainder.request(client, batch).await? {
-                    return Err(Failure::Refused(message));
+                    return Err(Failure::refused(message));
                 }
             }
             sent?;
@@ -349,7 +348,7 @@ impl<'a> Booking<'a> {
                 if let Err(question) = planning.planner.plan(window, cell, stored, &mut changes) {
                     let time = self.sources.clock.moment(epoch);
                     let (what, options) = wording::question(&question);
-                    return Err(Failure::Usage(format!(
+                    return Err(Failure::usage(format!(
                         "at {time}, meter {meter} has {what}; {undone}. {options}"
                     )));
                 }
@@ -364,7 +363,7 @@ impl<'a> Booking<'a> {
 
 /// The newest rules that any node reports. A status is local, so one node alone may not know of their
 /// adoption yet.
-async fn rules_in_force(client: &Client) -> Result<u32, Failure> {
+async fn rules_in_force(client: &Session) -> Result<u32, Failure> {
     let rules = client.fetch(0, &Status::new()).await?.rules_in_force();
     if rules >= ledger::state::rules_version::NEWEST {
         return Ok(rules);

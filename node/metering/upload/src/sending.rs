@@ -8,15 +8,16 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use causes::Failure;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use import::{Change, Entry, Window};
 use protocol::Call as _;
 use protocol::request::balancing::{SetSettlement, SetSettlements};
 use protocol::response::books::write::{Pending, SetMany};
+use reporter::Progress;
+use session::Session;
 use session::idempotency::random_key;
 use session::sealing::{seal_changed_caps, seal_epochs};
 use session::totals;
-use terminal::progress::Progress;
 
 use crate::approval::Waiting;
 use crate::pace::Pace;
@@ -26,7 +27,7 @@ const GROUP: usize = 64;
 
 /// Sends the windows of one import.
 pub struct Sender<'a> {
-    client: &'a Client,
+    client: &'a Session,
     /// The node to try first: the leader saves a round trip.
     node: usize,
     progress: &'a Progress,
@@ -41,7 +42,7 @@ pub struct Sender<'a> {
 
 impl<'a> Sender<'a> {
     /// Looks for the leader. Each value that is sent or known counts as progress.
-    pub async fn new(client: &'a Client, progress: &'a Progress) -> Self {
+    pub async fn new(client: &'a Session, progress: &'a Progress) -> Self {
         Self {
             client,
             node: client.leader().await.unwrap_or(0),
@@ -129,7 +130,7 @@ impl<'a> Sender<'a> {
                     digest,
                     values: batch.len(),
                 });
-                return Err(Failure::Refused(format!(
+                return Err(Failure::refused(format!(
                     "{} values were not booked, because some are older than the correction window. They are {waiting}. Then run \
                      this import again",
                     batch.len()

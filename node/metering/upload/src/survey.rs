@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use causes::Failure;
 use import::Counts;
 use meters::{CounterEnds, Layout, Report, Seams, Value};
+use reporter::Reporter;
 use terminal::text;
 
 use crate::reading::{Reading, name};
@@ -29,6 +30,8 @@ pub struct Surveyor {
     pub skip_bad: bool,
     /// The fuse in amperes, above whose capacity a value gets a warning.
     pub fuse: u32,
+    /// Where progress and notes go.
+    pub reporter: Reporter,
 }
 
 impl Surveyor {
@@ -81,7 +84,7 @@ impl Surveyor {
         let mut estimated = 0;
         let mut ends = Vec::new();
         let mut review = Review::new(self.fuse);
-        let reading = Reading::of(paths);
+        let reading = Reading::of(paths, &self.reporter);
         let mut names = BTreeMap::<String, usize>::new();
         for path in paths {
             *names.entry(name(path)).or_default() += 1;
@@ -103,7 +106,7 @@ impl Surveyor {
                     1 => String::new(),
                     rows => format!(" (and {} more)", rows - 1),
                 };
-                return Err(Failure::Usage(format!(
+                return Err(Failure::usage(format!(
                     "{}: {}{others}; nothing was booked. {}",
                     path.display(),
                     summary.problems[0],
@@ -133,7 +136,7 @@ pub fn no_values(paths: &[PathBuf]) -> Failure {
     } else {
         "these files have"
     };
-    Failure::Usage(format!(
+    Failure::usage(format!(
         "{files} no values of electric energy: nothing was booked"
     ))
 }

@@ -224,7 +224,7 @@ pub(crate) fn partial_change(change: &PartialChange, next: u64, clock: &Clock, u
     } else {
         "not be billed"
     };
-    Failure::Usage(format!(
+    Failure::usage(format!(
         "from {from} to {until}, the files have another sum than the register readings of meter {}. If these were spread over a gap \
          that includes {next}, {} Wh would {consequence}; {undone}. Import the whole gap in one command or, if the readings are wrong, \
          add --override-readings",
@@ -235,7 +235,7 @@ pub(crate) fn partial_change(change: &PartialChange, next: u64, clock: &Clock, u
 
 pub(crate) fn namesakes(namesakes: &Namesakes, clock: &Clock) -> Failure {
     let [earlier, later] = namesakes.files.each_ref().map(|path| path.display());
-    Failure::Usage(format!(
+    Failure::usage(format!(
         "{earlier} and {later} differ: both are read as meter {}, with other values at {}; nothing was booked. If they are of two \
          meters, import each by itself with --meter ID. If one corrects the other, import it afterwards",
         namesakes.meter,

@@ -107,9 +107,9 @@ impl Error {
     }
 }
 
-impl From<Error> for causes::Failure {
-    fn from(error: Error) -> Self {
-        Self::Usage(error.to_string())
+impl causes::Explain for Error {
+    fn explain(&self) -> causes::Failure {
+        causes::Failure::usage(self.to_string())
     }
 }
 

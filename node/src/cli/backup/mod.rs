@@ -166,7 +166,7 @@ impl Backup {
     /// Fails with this reason, or only warns if a stale backup was asked for.
     fn accept_stale(&self, why: &str) -> Result<(), Failure> {
         if !self.allow_stale {
-            return Err(Failure::Unavailable(format!(
+            return Err(Failure::unavailable(format!(
                 "{why}. No backup was written: start or reconnect the node, back up another one, or pass --allow-stale"
             )));
         }

@@ -1,7 +1,6 @@
 //! Says why a bill can't be sent yet, and what the user can do about it.
 
 use causes::{Command, Message, Remedy, Report, message};
-use gridseal_client::Client;
 use ledger::NodeId;
 use proofs::bill::{Bill, Proof, Unconfirmed};
 use proofs::epoch_text;
@@ -10,6 +9,7 @@ use protocol::request::{audit, cluster};
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
 use serde::Serialize;
+use session::Session;
 use session::{certificate, held, seal_right};
 use terminal::text;
 
@@ -44,13 +44,13 @@ pub(super) fn print_notes(notes: &[String]) {
 }
 
 /// Replaces the node's remedies where exact commands can be had from the PPA's history or the meter's values.
-pub(super) async fn sharpen_remedies(client: &Client, proof: &Proof, reports: &mut [Report]) {
+pub(super) async fn sharpen_remedies(client: &Session, proof: &Proof, reports: &mut [Report]) {
     swapped_parties::add_commands(client, proof, reports).await;
     wrong_direction::add_commands(client, proof, reports).await;
 }
 
 /// What keeps the bill from being final and confirmed, each with its remedies.
-pub(super) async fn obstacles(client: &Client, proof: &Proof, bill: &Bill) -> Vec<String> {
+pub(super) async fn obstacles(client: &Session, proof: &Proof, bill: &Bill) -> Vec<String> {
     let obstacles = [
         not_final(client, proof, bill).await,
         unconfirmed(client, bill)
@@ -61,7 +61,7 @@ pub(super) async fn obstacles(client: &Client, proof: &Proof, bill: &Bill) -> Ve
 }
 
 /// Says that waiting alone won't bring the seals that the bill lacks, if that is so.
-pub(super) async fn manual_sealing(client: &Client, bill: &Bill) -> Option<&'static str> {
+pub(super) async fn manual_sealing(client: &Session, bill: &Bill) -> Option<&'static str> {
     if !bill.awaits_seals() {
         return None;
     }
@@ -75,7 +75,7 @@ pub(super) async fn manual_sealing(client: &Client, bill: &Bill) -> Option<&'sta
 }
 
 /// Why the bill isn't final, with the remedies; `None` if it is.
-pub(super) async fn not_final(client: &Client, proof: &Proof, bill: &Bill) -> Option<String> {
+pub(super) async fn not_final(client: &Session, proof: &Proof, bill: &Bill) -> Option<String> {
     let mut sentences = vec![format!("the bill is not final: {}", bill.why_not_final()?)];
     let epoch_ms = proof.genesis.epoch_ms;
     if bill.awaits_signatures() {
@@ -114,7 +114,7 @@ pub(super) fn how_to_seal(bill: &Bill, may_seal: bool, epoch_ms: u64) -> String 
 
 /// A proof lacks the cause of a hold, which may lie below the asset, or with a partner that this key can't
 /// read.
-async fn lift_hold(client: &Client, asset: Option<&str>, epoch: u64, epoch_ms: u64) -> String {
+async fn lift_hold(client: &Session, asset: Option<&str>, epoch: u64, epoch_ms: u64) -> String {
     let seal = if seal_right::may_seal(client).await {
         format!("`{}`", epoch_text::seal_command(epoch, epoch, epoch_ms).printed())
     } else {
@@ -144,7 +144,7 @@ async fn lift_hold(client: &Client, asset: Option<&str>, epoch: u64, epoch_ms: u
 }
 
 /// Why `gridseal verify` would refuse the bill, with the remedy; `None` if it wouldn't.
-pub(super) async fn unconfirmed(client: &Client, bill: &Bill) -> Option<Report> {
+pub(super) async fn unconfirmed(client: &Session, bill: &Bill) -> Option<Report> {
     let (finding, remedy) = match bill.why_unconfirmed()? {
         Unconfirmed::Unlinked => (
             "the signers' keys can't be traced to the genesis file".to_owned(),

@@ -12,13 +12,12 @@ use std::time::Duration;
 use ::causes::{Accepted, Cause as _, Failure, Report};
 use books::bills::{self, NewBill, SaveOptions, Sent, SentError};
 use clap::Args;
-use gridseal_client::Client;
 use jiff::tz::TimeZone;
 use ledger::Role;
 use proofs::bill::{Bill, Cause, Format, Invalid, Period, Proof, Since, Unconfirmed};
 use protocol::request::{balancing, cluster};
+use session::Session;
 use session::bill::{Fetched, fetch};
-use session::refusals;
 use terminal::{causes, output, text};
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
@@ -114,8 +113,8 @@ pub(super) struct Command {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        refusals::needs(Role::Reader, Some(&self.asset));
+    pub(super) async fn run(mut self) -> Result<(), Failure> {
+        self.connection.needs(Role::Reader, Some(&self.asset));
 
         self.make().await.map_err(text::printable_failure)
     }
@@ -172,7 +171,7 @@ impl Command {
 
     /// A bill that another continues can't be replaced, but its command can be repeated while its period is
     /// unchanged. That shows the saved bill.
-    async fn repeat(&mut self, client: &Client, error: SentError) -> Result<(), Failure> {
+    async fn repeat(&mut self, client: &Session, error: SentError) -> Result<(), Failure> {
         let SentError::BuiltOn { replaced, .. } = &error else {
             return Err(wording::among_sent(error));
         };
@@ -228,7 +227,7 @@ impl Command {
     /// The bill that follows the sent ones, with its own causes and with theirs.
     async fn following(
         &self,
-        client: &Client,
+        client: &Session,
         sent: &Sent,
         epoch_ms: u64,
     ) -> Result<(Proof, Bill, Vec<Report>), Failure> {
@@ -269,7 +268,7 @@ impl Command {
     /// The bill, with the causes that the nodes have found.
     async fn with_causes(
         &self,
-        client: &Client,
+        client: &Session,
         earlier: Option<&Proof>,
     ) -> Result<(Proof, Bill, Vec<Report>), Failure> {
         let (fetched, bill) = self.await_bill(client, earlier).await?;
@@ -304,7 +303,7 @@ impl Command {
     /// draft, and the command fails.
     async fn decide(
         &self,
-        client: &Client,
+        client: &Session,
         proof: &mut Proof,
         mut bill: Bill,
         reports: &[Report],
@@ -344,7 +343,7 @@ impl Command {
         }
 
         let Some(why) = not_final else {
-            return Err(causes::stop(
+            return Err(Failure::stopped(
                 "this bill is only a draft, and nothing was written",
                 &open,
             ));
@@ -355,7 +354,7 @@ impl Command {
         } else {
             "--wait waits for a final bill, and "
         };
-        Err(Failure::Refused(format!(
+        Err(Failure::refused(format!(
             "{why}.\nNothing was written; {waiting}--draft writes a draft"
         )))
     }
@@ -366,7 +365,11 @@ impl Command {
     }
 
     /// Fetches the bill until it is final and confirmed, or until the options say to stop waiting.
-    async fn await_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Fetched, Bill), Failure> {
+    async fn await_bill(
+        &self,
+        client: &Session,
+        earlier: Option<&Proof>,
+    ) -> Result<(Fetched, Bill), Failure> {
         let deadline = Instant::now() + Duration::from_secs(self.timeout.into());
         let mut unchecked = u64::MAX;
         let mut has_waited = false;
@@ -400,7 +403,11 @@ impl Command {
     }
 
     /// The bill with its corrections, and the causes that no earlier bill has accepted.
-    async fn fetch_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Fetched, Bill), Failure> {
+    async fn fetch_bill(
+        &self,
+        client: &Session,
+        earlier: Option<&Proof>,
+    ) -> Result<(Fetched, Bill), Failure> {
         let mut fetched = fetch(client, self.period.bill_request(&self.asset)?).await?;
         self.check_is_asked_for(&fetched.proof)?;
 
@@ -428,7 +435,7 @@ impl Command {
         {
             Ok(())
         } else {
-            Err(Failure::Refused(
+            Err(Failure::refused(
                 "the node returned the bill of another asset or period".to_owned(),
             ))
         }
@@ -450,7 +457,7 @@ fn changed_period(proof: &Proof) -> Result<Option<&Proof>, Failure> {
 }
 
 fn invalid(why: Invalid) -> Failure {
-    Failure::Refused(format!("the bill is invalid: {why}"))
+    Failure::refused(format!("the bill is invalid: {why}"))
 }
 
 /// The request for another period of a proof's asset.
@@ -462,11 +469,11 @@ fn request_for(proof: &Proof, period: &Period) -> balancing::Bill {
 }
 
 fn print(document: String) -> Result<(), Failure> {
-    output::print_text(document).map_err(|error| Failure::Broken(format!("standard output: {error}")))
+    output::print_text(document).map_err(|error| Failure::broken(format!("standard output: {error}")))
 }
 
 /// Pairs the earlier proof with a new one of its period, and returns that one's causes too.
-async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<(Since, Vec<Report>), Failure> {
+async fn since(client: &Session, proof: &Proof, earlier: Proof) -> Result<(Since, Vec<Report>), Failure> {
     if earlier.period.range() == proof.period.range() {
         return Ok((
             Since {

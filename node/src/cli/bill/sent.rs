@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use books::bills::{self, Findings, Reconciliation, Sent, Source};
-use causes::Failure;
-use gridseal_client::Client;
+use causes::{Failure, Kind};
 use proofs::bill::{Bill, Period, Proof};
+use session::Session;
 use session::bill::fetch;
 use session::seal_right;
 use terminal::text;
@@ -21,7 +21,7 @@ pub(super) fn source(since: Option<&Path>, out: Option<&Path>) -> Result<Option<
             return Ok(None);
         };
         if !folder.is_dir() {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "--out: there is no folder {}. For the first bill, create it",
                 folder.display()
             )));
@@ -36,7 +36,7 @@ pub(super) fn source(since: Option<&Path>, out: Option<&Path>) -> Result<Option<
     } else if path.exists() || path.as_os_str() == "-" {
         Ok(Some(Source::Proof(path.to_owned())))
     } else {
-        Err(Failure::Usage(format!(
+        Err(Failure::usage(format!(
             "--since {}: no such proof or folder. For the first bill, create an empty folder",
             path.display()
         )))
@@ -45,7 +45,7 @@ pub(super) fn source(since: Option<&Path>, out: Option<&Path>) -> Result<Option<
 
 /// Compares each period of the sent bills and of the new one with what it costs today.
 pub(super) async fn compare(
-    client: &Client,
+    client: &Session,
     sent: &Sent,
     new: &Proof,
     wording: &Wording<'_>,
@@ -71,20 +71,20 @@ pub(super) async fn compare(
                 warn_unless_final(client, &bill, &wording.describe(&period), new.genesis.epoch_ms).await;
                 reconciliation.compare(&today).map_err(invalid)?;
             }
-            Err(failure @ Failure::Unavailable(_)) => return Err(failure),
-            Err(failure) => reconciliation.skip(failure.to_string()),
+            Err(failure) if failure.kind == Kind::Unavailable => return Err(failure),
+            Err(failure) => reconciliation.skip(failure.message.printed()),
         }
     }
     Ok(reconciliation.findings())
 }
 
 /// Today's proof and bill of another period of the new bill's asset.
-async fn fetch_today(client: &Client, new: &Proof, period: &Period) -> Result<(Proof, Bill), Failure> {
+async fn fetch_today(client: &Session, new: &Proof, period: &Period) -> Result<(Proof, Bill), Failure> {
     let mut unchecked = u64::MAX;
     loop {
         let proof = fetch(client, request_for(new, period)).await?.proof;
         if (&proof.genesis, &proof.asset, &proof.period) != (&new.genesis, &new.asset, period) {
-            return Err(Failure::Refused("the node returned another bill".to_owned()));
+            return Err(Failure::refused("the node returned another bill".to_owned()));
         }
 
         // The node continues its check with each request.
@@ -97,7 +97,7 @@ async fn fetch_today(client: &Client, new: &Proof, period: &Period) -> Result<(P
 }
 
 /// The change that is still to come is no part of the new bill, and stops the next one once it is sealed.
-async fn warn_unless_final(client: &Client, bill: &Bill, period: &str, epoch_ms: u64) {
+async fn warn_unless_final(client: &Session, bill: &Bill, period: &str, epoch_ms: u64) {
     let Some(why) = bill.why_not_final() else {
         return;
     };

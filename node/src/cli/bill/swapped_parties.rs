@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 use causes::{Command, Remedy, Report};
 use formatting::short_decimal;
-use gridseal_client::Client;
 use ppa::pool::Sharing;
 use ppa::rights::KeyRights;
 use proofs::bill::{Kind, Proof, is_of_community};
 use proofs::epoch_text;
 use protocol::response::books::ppa::{Ppa, Version};
+use session::Session;
 use session::{ppas, seal_right};
 
 /// An id has at most 128 characters, and the new one needs room for its number and for those of versions.
@@ -21,7 +21,7 @@ const IF_PARTIES_ARE_RIGHT: &str = "Only if the parties are right, check the dir
                                     one in the other direction, also set the wrong one to 0";
 
 /// Gives these causes the commands that replace their PPAs. Without a PPA's history, the node's remedy stays.
-pub(super) async fn add_commands(client: &Client, proof: &Proof, reports: &mut [Report]) {
+pub(super) async fn add_commands(client: &Session, proof: &Proof, reports: &mut [Report]) {
     let is_swapped = |report: &&mut Report| report.name == Kind::SwappedParties.name();
     let mut reports = Vec::from_iter(reports.iter_mut().filter(is_swapped));
     if reports.is_empty() {
@@ -62,7 +62,7 @@ pub(super) async fn add_commands(client: &Client, proof: &Proof, reports: &mut [
 }
 
 async fn remedies(
-    client: &Client,
+    client: &Session,
     proof: &Proof,
     replacements: &[Replacement<'_>],
     rights: &KeyRights,

@@ -124,7 +124,7 @@ impl Wording<'_> {
         if period.zone != self.period.zone {
             message += ". That bill has another time zone. To continue it, omit --zone. If it wasn't sent, replace it first";
         }
-        Failure::Usage(message)
+        Failure::usage(message)
     }
 
     fn overlap(&self, earlier: &Period) -> String {
@@ -273,7 +273,7 @@ pub(super) fn saved(saved: &Saved) -> Vec<String> {
 
 /// Why a bill wasn't saved.
 pub(super) fn not_saved(error: SaveError) -> Failure {
-    Failure::Usage(match error {
+    Failure::usage(match error {
         SaveError::Exists(_) => format!(
             "{error}. If you sent that bill, or an invoice from it, choose another --out. If you didn't, add --force"
         ),
@@ -283,7 +283,7 @@ pub(super) fn not_saved(error: SaveError) -> Failure {
 
 /// Why the sent bills allow no new one.
 pub(super) fn among_sent(error: SentError) -> Failure {
-    Failure::Usage(match error {
+    Failure::usage(match error {
         SentError::BuiltOn { .. } => {
             format!(
                 "--out: {error}. To bill what has changed since, choose another --out, and give --since their folder"

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use causes::{Command, Remedy, Report};
 use formatting::short_decimal;
-use gridseal_client::Client;
 use proofs::bill::{Cause, Kind, Proof};
 use proofs::epoch_text;
 use protocol::request::balancing::Metered;
+use session::Session;
 use session::{ppas, seal_right};
 
 /// The most epochs that `balancing.metered` takes.
@@ -47,7 +47,7 @@ const BUYER: Side = Side {
 type Totals = BTreeMap<String, i64>;
 
 /// Gives the causes of the proof's own period the commands of `book`, where a few of those will do.
-pub(super) async fn add_commands(client: &Client, proof: &Proof, reports: &mut [Report]) {
+pub(super) async fn add_commands(client: &Session, proof: &Proof, reports: &mut [Report]) {
     for cause in proof
         .causes()
         .iter()
@@ -64,7 +64,7 @@ pub(super) async fn add_commands(client: &Client, proof: &Proof, reports: &mut [
 }
 
 /// `None` if there are too many values, or if they can't be read.
-async fn remedy(client: &Client, proof: &Proof, cause: &Cause) -> Option<Remedy> {
+async fn remedy(client: &Session, proof: &Proof, cause: &Cause) -> Option<Remedy> {
     let meter = cause.meter.as_ref()?.as_str();
     let contract = cause.contract.as_ref()?.as_str();
     let known = ppas::of(client, Some(proof.asset.as_str())).await.ok()?;
@@ -98,7 +98,7 @@ impl Side {
     /// Those of the epochs that have energy in the wrong direction; `None` if one request doesn't get them all.
     async fn wrong_values(
         &self,
-        client: &Client,
+        client: &Session,
         meter: &str,
         epochs: Vec<u64>,
     ) -> Option<BTreeMap<u64, Totals>> {

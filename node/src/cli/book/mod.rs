@@ -6,10 +6,10 @@ mod wording;
 use std::iter::once;
 use std::time::Duration;
 
-use causes::Failure;
+use causes::{Failure, Kind};
 use clap::{ArgGroup, Args};
 use formatting::quantity;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use import::Window;
 use import::single_value::{Plan, Value};
 use ledger::Role;
@@ -20,9 +20,10 @@ use protocol::request::balancing::{SetSettlement, SetSettlements};
 use protocol::request::cluster;
 use protocol::request::metering::LastReading;
 use protocol::response::books::write::SetMany;
+use session::Session;
 use session::epoch_clock::EpochClock;
 use session::wait_notice::noting_missing_leader;
-use session::{idempotency, refusals, seal_right, sealing};
+use session::{idempotency, seal_right, sealing};
 use terminal::{outln, text};
 use upload::lookup::{Lookup, new_meters};
 
@@ -81,9 +82,10 @@ enum Stage {
 
 impl Stage {
     fn explain(self, failure: Failure) -> Failure {
-        let Failure::Unavailable(why) = failure else {
+        if failure.kind != Kind::Unavailable {
             return failure;
-        };
+        }
+        let why = failure.message.printed();
 
         let outcome = match self {
             Stage::Reading => "nothing was booked",
@@ -92,36 +94,39 @@ impl Stage {
                 "the value is booked, but it is unknown whether the epoch was sealed, and repeating the command is safe"
             }
         };
-        Failure::Unavailable(format!("{outcome}: {why}"))
+        Failure::unavailable(format!("{outcome}: {why}"))
     }
 }
 
 impl Book {
-    pub(in crate::cli) async fn run(self) -> Result<(), Failure> {
-        refusals::needs(Role::Metering, Some(&self.meter));
+    pub(in crate::cli) async fn run(mut self) -> Result<(), Failure> {
+        self.connection.needs(Role::Metering, Some(&self.meter));
 
         let mut stage = Stage::Reading;
         let outcome = match self.connection.connect(TIMEOUT).await {
-            Ok(client) => noting_missing_leader(&client, self.book(&client, &mut stage)).await,
+            Ok(client) => {
+                let client = self.zone.apply(client);
+                noting_missing_leader(&client, self.book(&client, &mut stage)).await
+            }
             Err(failure) => Err(failure),
         };
         outcome.map_err(|failure| text::printable_failure(stage.explain(failure)))
     }
 
-    async fn book(&self, client: &Client, stage: &mut Stage) -> Result<(), Failure> {
+    async fn book(&self, client: &Session, stage: &mut Stage) -> Result<(), Failure> {
         let read_until = self.last_reading_time(client).await?;
         let clock = EpochClock::fetch(client).await?;
-        let zone = self.zone.or_of_cluster(client).await?;
+        let zone = client.zone().await?;
         let period = period::single_epoch(&self.at, &zone, clock)?;
         let epoch = period.first.get();
         let start = period
             .clock(clock.epoch_ms)
-            .map_err(|error| Failure::Usage(format!("--{error}")))?
+            .map_err(|error| Failure::usage(format!("--{error}")))?
             .show(epoch);
 
         let has_ended = epoch < clock.current();
         if self.seal && !has_ended {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "nothing was booked, because the epoch from {start} hasn't ended and can't be sealed. Check --at and --zone, or leave out --seal"
             )));
         }
@@ -146,7 +151,7 @@ impl Book {
                 .iter()
                 .any(|label| label.as_str() == plan.label)
         {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "nothing was booked, because the meter's register readings cover only a part of the epoch from {start}, and the next one \
                  would add to your value. Wait for a reading from the epoch's end or later. If none will come, book only the missing \
                  energy, with --label rest"
@@ -190,7 +195,7 @@ impl Book {
     }
 
     /// The time of the meter's last register reading.
-    async fn last_reading_time(&self, client: &Client) -> Result<Option<u64>, Failure> {
+    async fn last_reading_time(&self, client: &Session) -> Result<Option<u64>, Failure> {
         let reading = client.fetch(0, &LastReading::new(self.meter.as_str())).await?;
         Ok(reading.map(|reading| reading.time))
     }
@@ -206,7 +211,7 @@ impl Book {
         }
     }
 
-    async fn request(&self, client: &Client, epoch: u64, plan: &Plan<'_>) -> Result<ApiRequest, Failure> {
+    async fn request(&self, client: &Session, epoch: u64, plan: &Plan<'_>) -> Result<ApiRequest, Failure> {
         let mut total = SetSettlement::new(&self.meter, epoch, plan.value.drawn(), plan.label);
         total.co2eq = plan.co2();
 
@@ -230,10 +235,10 @@ impl Book {
     }
 }
 
-async fn send(client: &Client, request: &ApiRequest) -> Result<SetMany, Failure> {
+async fn send(client: &Session, request: &ApiRequest) -> Result<SetMany, Failure> {
     let response = client.call(0, request).await?;
     if response.code() == "covered_by_readings" {
-        return Err(Failure::Refused(
+        return Err(Failure::refused(
             "nothing was booked, because the meter's register readings cover this epoch. To replace their value, add --label \
              virtual_1, or virtual_2 from 22:00 to 06:00 UTC".to_owned(),
         ));

@@ -42,7 +42,7 @@ pub(in crate::cli) fn effects(plan: &Plan<'_>) -> Vec<String> {
 }
 
 pub(in crate::cli) fn refusal(why: NeedsLabel<'_>) -> Failure {
-    Failure::Refused(match why {
+    Failure::refused(match why {
         NeedsLabel::Several(rivals) => format!(
             "nothing was booked, because the meter has several values in this epoch: {}. Name the one to replace with --label LABEL",
             totals(&rivals)

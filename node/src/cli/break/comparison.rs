@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use causes::Failure;
-use gridseal_client::Client;
 use protocol::request;
 use protocol::response::node::certificate::named;
 use protocol::response::node::cluster::Nodes;
 use protocol::response::node::status::Status;
 use server::fault_injection::{FaultKind, FaultState};
+use session::Session;
 use session::poll::Poll;
 use session::{certificate, leader};
 use terminal::outln;
@@ -21,8 +21,8 @@ const REFRESH: Duration = Duration::from_secs(2);
 /// Prints which nodes agree, once the `mended` ones have caught up. `all` calls every node of the survey that
 /// `first` makes.
 pub(super) async fn print(
-    first: &Client,
-    all: &Client,
+    first: &Session,
+    all: &Session,
     faults: &FaultState,
     mended: &[u64],
 ) -> Result<(), Failure> {
@@ -63,7 +63,7 @@ pub(super) async fn print(
     Ok(())
 }
 
-async fn statuses(client: &Client) -> Result<Vec<Status>, Failure> {
+async fn statuses(client: &Session) -> Result<Vec<Status>, Failure> {
     let responses = client.fetch_local_all(&request::cluster::Status::new()).await?;
     Ok(responses.into_iter().flatten().collect())
 }

@@ -16,6 +16,7 @@ use protocol::response::node::certificate::named;
 use serde_json::json;
 use server::fault_injection::wire::{FaultReport, Injection};
 use server::fault_injection::{FaultKind, FaultState};
+use session::Session;
 use session::leader;
 use session::poll::Poll;
 use terminal::outln;
@@ -23,6 +24,7 @@ use terminal::outln;
 use self::word::Word;
 use super::fault_wording::Faults;
 use super::support::client;
+use crate::cli::support::client::keyless;
 
 const PATH: &str = "/api/break";
 /// How long all nodes together may take to answer, to elect a leader, and to catch up after a fault.
@@ -88,14 +90,14 @@ impl Break {
         self.check_node_count()?;
         let addresses = client::addresses(&self.node, self.cluster.as_deref())?;
         reachability::check_listening(&addresses).await?;
-        let client = Client::new(addresses, TIMEOUT);
+        let client = keyless(Client::new(addresses, TIMEOUT));
         let mut faults = send(&client, &ApiRequest::get(PATH)).await?;
 
         // The nodes may know more of each other than this command's cluster file does.
         let survey = client.fetch(0, &request::cluster::Nodes::new()).await?;
         let listed = survey.nodes.into_iter().filter(|node| !node.api.is_empty());
         let apis = BTreeMap::from_iter(listed.map(|node| (node.node, node.api)));
-        let all = Client::new(apis.values().cloned(), TIMEOUT);
+        let all = keyless(Client::new(apis.values().cloned(), TIMEOUT));
         let ids = Vec::from_iter(apis.into_keys());
 
         let injections = self.injections(&self.resolve(&client).await?, &ids, &faults)?;
@@ -143,7 +145,7 @@ impl Break {
         });
         let fault = Command::new("break").operand(self.what.map_or("FAULT", Word::name));
         let meant = nodes.fold(fault, Command::operand).optional("ms", self.ms);
-        Err(Failure::Usage(format!(
+        Err(Failure::usage(format!(
             "--node takes an address to contact. Name the node after the fault, as in `{}`",
             meant.printed()
         )))
@@ -165,7 +167,7 @@ impl Break {
             ),
             _ => return Ok(()),
         };
-        Err(Failure::Usage(message))
+        Err(Failure::usage(message))
     }
 
     /// The requests that the command line asks for. `nodes` are those that it names.
@@ -198,7 +200,7 @@ impl Break {
     }
 
     /// The ids of the nodes on the command line.
-    async fn resolve(&self, client: &Client) -> Result<Vec<u64>, Failure> {
+    async fn resolve(&self, client: &Session) -> Result<Vec<u64>, Failure> {
         let mut ids = Vec::new();
         for target in &self.nodes {
             ids.push(match target {
@@ -209,13 +211,13 @@ impl Break {
         Ok(ids)
     }
 
-    async fn find_leader(&self, client: &Client) -> Result<u64, Failure> {
+    async fn find_leader(&self, client: &Session) -> Result<u64, Failure> {
         let message = format!(
             "the cluster has no leader that a majority has confirmed; name a node by its id, or run `{}`",
             printed("break mend")
         );
         let leader = leader::wait_within(client, TIMEOUT).await?.status.leader;
-        let leader = leader.ok_or(Failure::Unavailable(message))?;
+        let leader = leader.ok_or(Failure::unavailable(message))?;
 
         if !self.json {
             outln!("The leader was node {leader}.");
@@ -238,7 +240,7 @@ fn applies_to_links(kind: FaultKind) -> bool {
 
 fn check_known(nodes: &[u64], all: &[u64]) -> Result<(), Failure> {
     match nodes.iter().find(|node| !all.contains(node)) {
-        Some(node) => Err(Failure::Refused(format!(
+        Some(node) => Err(Failure::refused(format!(
             "there is no node {node}, only {}",
             named(all)
         ))),
@@ -256,7 +258,7 @@ fn check_several(kind: FaultKind, nodes: &[u64], all: &[u64], faults: &Faults) -
         .all(|node| nodes.contains(node) || faults.is_down(*node));
     if leaves_none && matches!(kind, FaultKind::Stop | FaultKind::Kill) {
         let message = "one node must keep running, to take the next command; name fewer nodes";
-        return Err(Failure::Refused(message.to_owned()));
+        return Err(Failure::refused(message.to_owned()));
     }
     Ok(())
 }
@@ -267,7 +269,7 @@ fn partition(group: &[u64], all: &[u64]) -> Result<Vec<(u64, Option<u64>)>, Fail
 
     let (group, others): (Vec<u64>, Vec<u64>) = all.iter().partition(|node| group.contains(node));
     match (&group[..], &others[..]) {
-        (_, []) => Err(Failure::Usage(
+        (_, []) => Err(Failure::usage(
             "a partition needs two sides; name only the nodes of one".to_owned(),
         )),
         ([node], _) | (_, [node]) => Ok(vec![(*node, None)]),
@@ -279,7 +281,7 @@ fn partition(group: &[u64], all: &[u64]) -> Result<Vec<(u64, Option<u64>)>, Fail
 }
 
 /// If the request kills the node that received it, the client repeats it on the next node, which is harmless.
-async fn send(client: &Client, request: &ApiRequest) -> Result<Faults, Failure> {
+async fn send(client: &Session, request: &ApiRequest) -> Result<Faults, Failure> {
     let mut position = 0;
     loop {
         // A node that is stopping or starting refuses everything, which says nothing about the request.
@@ -293,16 +295,16 @@ async fn send(client: &Client, request: &ApiRequest) -> Result<Faults, Failure> 
 
 /// Whether `up` answers through this node. It does so only through a process that was started with the node's
 /// present faults.
-async fn takes_faults(client: &Client, position: usize) -> bool {
+async fn takes_faults(client: &Session, position: usize) -> bool {
     let response = client.request(position, &ApiRequest::get(PATH)).await;
     matches!(response, Ok(Ok(response)) if response.is_ok())
 }
 
-async fn await_restart(client: &Client, position: usize, node: u64) -> Result<(), Failure> {
+async fn await_restart(client: &Session, position: usize, node: u64) -> Result<(), Failure> {
     let poll = Poll::new(POLL_INTERVAL, RESTART);
     while !takes_faults(client, position).await {
         if !poll.again().await {
-            return Err(Failure::Unavailable(format!(
+            return Err(Failure::unavailable(format!(
                 "node {node} hasn't restarted within {} s; see the terminal of `{up}`",
                 RESTART.as_secs(),
                 up = printed("up")
@@ -314,12 +316,12 @@ async fn await_restart(client: &Client, position: usize, node: u64) -> Result<()
 
 /// A node closes its API first, and goes on voting and signing while it hands over. Only `up` knows when it
 /// has exited, and tells through the other nodes. The API still counts, because no other node may run.
-async fn await_stop(client: &Client, position: usize, node: u64) -> Result<(), Failure> {
+async fn await_stop(client: &Session, position: usize, node: u64) -> Result<(), Failure> {
     let addresses = [client.address(position).to_owned()];
     let poll = Poll::new(POLL_INTERVAL, RESTART);
     while reachability::check_listening(&addresses).await.is_ok() || is_stopping(client, node).await {
         if !poll.again().await {
-            return Err(Failure::Unavailable(format!(
+            return Err(Failure::unavailable(format!(
                 "node {node} hasn't stopped within {} s; see the terminal of `{up}`",
                 RESTART.as_secs(),
                 up = printed("up")
@@ -329,7 +331,7 @@ async fn await_stop(client: &Client, position: usize, node: u64) -> Result<(), F
     Ok(())
 }
 
-async fn is_stopping(client: &Client, node: u64) -> bool {
+async fn is_stopping(client: &Session, node: u64) -> bool {
     for position in 0..client.len() {
         if let Ok(Ok(response)) = client.request(position, &ApiRequest::get(PATH)).await
             && response.is_ok()

@@ -2,7 +2,7 @@
 //! is reviewed here.
 
 use causes::{Command, Message, complete};
-use gridseal_client::{ApiRequest, ApiResponse, Client};
+use gridseal_client::ApiRequest;
 use protocol::Call as _;
 use protocol::input::{Json, parse};
 use protocol::request::{contract, meritorder};
@@ -10,6 +10,7 @@ use protocol::response::books::contract::Contract;
 use protocol::review::{SentContracts, boundary_note};
 use serde::Deserialize as _;
 use session::ppas;
+use session::{Response, Session};
 
 use super::write_notes::{fetch_clock, items};
 
@@ -17,7 +18,7 @@ use super::write_notes::{fetch_clock, items};
 const MAX_NOTES: usize = 10;
 
 /// The notes on the items of a signed merit order that were sent with another status, price or energy.
-async fn ignored_edits(client: &Client, request: &ApiRequest, order: &[Contract]) -> Vec<String> {
+async fn ignored_edits(client: &Session, request: &ApiRequest, order: &[Contract]) -> Vec<String> {
     let Some(Ok(Json::Object(fields))) = request.body.as_deref().map(Json::parse) else {
         return Vec::new();
     };
@@ -46,7 +47,7 @@ async fn ignored_edits(client: &Client, request: &ApiRequest, order: &[Contract]
     notes
 }
 
-pub(super) async fn notes(client: &Client, request: &ApiRequest, answer: &ApiResponse) -> Vec<String> {
+pub(super) async fn notes(client: &Session, request: &ApiRequest, answer: &Response) -> Vec<String> {
     let mut notes = Vec::new();
     let action = request.action.as_str();
     if action == meritorder::Set::NAME {
@@ -79,7 +80,7 @@ pub(super) async fn notes(client: &Client, request: &ApiRequest, answer: &ApiRes
     notes.iter().map(|note| format!("note: {note}")).collect()
 }
 
-async fn ends_on_boundary(request: &ApiRequest, answer: &ApiResponse) -> Option<Message> {
+async fn ends_on_boundary(request: &ApiRequest, answer: &Response) -> Option<Message> {
     let items = items(request.body.as_deref()?);
     items.iter().find(|item| item["valid_until"].is_string())?;
     let epoch_ms = fetch_clock(answer).await?.epoch_ms.cast_signed();

@@ -4,12 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use gridseal_client::{ApiRequest, ApiResponse, Client, simulated_nodes};
+use gridseal_client::{ApiRequest, simulated_nodes};
 use protocol::Call as _;
 use protocol::id_text::quoted_id;
 use protocol::request::balancing::{Metered, SetSettlement, SetSettlements};
 use protocol::response::books::statement::MeteredEpoch;
 use serde::Deserialize;
+use session::{Response, Session};
 use tokio::time::timeout;
 
 use super::write_notes::items;
@@ -32,7 +33,7 @@ struct Sent {
 
 /// A note on the first total of a successful request that adds to another label's energy of the same
 /// direction.
-pub(super) async fn note(client: &Client, request: &ApiRequest, answer: &ApiResponse) -> Option<String> {
+pub(super) async fn note(client: &Session, request: &ApiRequest, answer: &Response) -> Option<String> {
     let sets_totals = [SetSettlement::NAME, SetSettlements::NAME].contains(&request.action.as_str());
     // In a simulation, a further request would change the run.
     if !sets_totals || !answer.is_ok() || answer.pending().is_some() || simulated_nodes().is_some() {
@@ -51,7 +52,7 @@ pub(super) async fn note(client: &Client, request: &ApiRequest, answer: &ApiResp
 }
 
 /// Reads the local state of the node that has just applied the totals.
-async fn read(client: &Client, address: &str, totals: &[Sent]) -> Option<Vec<MeteredEpoch>> {
+async fn read(client: &Session, address: &str, totals: &[Sent]) -> Option<Vec<MeteredEpoch>> {
     let meters = BTreeSet::from_iter(totals.iter().map(|total| total.meter_id.clone()));
     let epochs = BTreeSet::from_iter(totals.iter().map(|total| total.epoch));
     let request = ApiRequest::of(&Metered::new(Vec::from_iter(meters), Vec::from_iter(epochs))).local();

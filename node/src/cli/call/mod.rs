@@ -16,7 +16,7 @@ use admin::grants::{KeptGrant, Revocation};
 use admin::reachability::check_listening;
 use admin::signing::BACKUP_WARNING;
 use clap::Args;
-use gridseal_client::{ApiRequest, ApiResponse, Client};
+use gridseal_client::{ApiRequest, Client};
 use hyper::body::Bytes;
 use protocol::request;
 use protocol::response::books::metering::{CounterReading, Ignored};
@@ -25,6 +25,7 @@ use protocol::spec::Access;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 use server::api;
+use session::Response;
 use session::epoch_clock::EpochClock;
 use session::idempotency::random_key;
 use session::wait_notice::with_notices;
@@ -33,6 +34,7 @@ use terminal::{causes, output, text};
 
 use self::parameters::{local_times, numbers, units};
 use super::support::client::{Credentials, addresses, print};
+use crate::cli::support::client::keyless;
 
 /// The default number of seconds to keep retrying.
 const DEFAULT_TIMEOUT_S: u64 = 20;
@@ -105,13 +107,13 @@ impl Call {
         if self.describe
             && let Some(action) = &self.action
         {
-            let help = help::of(action).map_err(Failure::Usage)?;
+            let help = help::of(action).map_err(Failure::usage)?;
             return output::print_text(fitted(&help, output::Stream::Out))
-                .map_err(|error| Failure::Broken(format!("standard output: {error}")));
+                .map_err(|error| Failure::broken(format!("standard output: {error}")));
         }
         if self.action.is_none() && !self.pipe {
             output::print_text(fitted(&help::list(), output::Stream::Out))
-                .map_err(|error| Failure::Broken(format!("standard output: {error}")))?;
+                .map_err(|error| Failure::broken(format!("standard output: {error}")))?;
             text::note(&format!(
                 "`{}` describes an action and its parameters.",
                 printed("call ACTION --help")
@@ -132,7 +134,7 @@ impl Call {
             if self.patience.is_none() {
                 check_listening(&nodes).await?;
             }
-            clock = Some(EpochClock::fetch(&Client::new(nodes.clone(), call_timeout)).await?);
+            clock = Some(EpochClock::fetch(&keyless(Client::new(nodes.clone(), call_timeout))).await?);
         }
         let no_file = self
             .credentials
@@ -144,17 +146,17 @@ impl Call {
                 check_listening(&nodes).await?;
             }
             let client = self.credentials.client(nodes.clone(), call_timeout)?;
-            let zone = session::zone::of_cluster(&client).await?;
-            local_times::localize(&action, &mut self.parameters, &zone).map_err(Failure::Usage)?;
+            let zone = client.zone().await?;
+            local_times::localize(&action, &mut self.parameters, &zone).map_err(Failure::usage)?;
         }
         let is_repeatable = (self.idempotency_key.is_some() || no_file.is_some()) && !api::reads(&action);
         let mut explicit = Vec::new();
         for parameter in &mut self.parameters {
             explicit.extend(units::name_if_explicit(&action, parameter));
             let converted = units::convert(&action, parameter, clock);
-            let converted = converted.map_err(|why| Failure::Usage(format!("{parameter:?}: {why}")))?;
+            let converted = converted.map_err(|why| Failure::usage(format!("{parameter:?}: {why}")))?;
             if is_repeatable && units::is_last_epoch(&action, parameter) {
-                return Err(Failure::Usage(format!(
+                return Err(Failure::usage(format!(
                     "{parameter:?} can't be combined with an idempotency key, because a later retry would mean another epoch; write {converted}"
                 )));
             }
@@ -228,14 +230,14 @@ fn check_numbers(
         if prints_json {
             causes::print_json(&open);
         }
-        return Err(causes::stop("nothing was sent", &open));
+        return Err(Failure::stopped("nothing was sent", &open));
     }
     causes::note_accepted(&findings.causes);
     Ok(findings.warnings)
 }
 
 /// What the user should know about a response, besides its body.
-fn notes(action: &str, answer: &ApiResponse) -> Vec<String> {
+fn notes(action: &str, answer: &Response) -> Vec<String> {
     let pending = answer.pending();
     let mut notes = Vec::from_iter(pending.iter().map(|waiting| format!("{action}: {waiting}")));
     let is_dated = || {
@@ -313,7 +315,7 @@ fn body(action: &str, parameters: &[String]) -> Result<(Bytes, &'static str), Fa
         } else {
             std::fs::read(file).map(|bytes| content = bytes)
         };
-        read.map_err(|error| Failure::Usage(format!("{file}: {error}")))?;
+        read.map_err(|error| Failure::usage(format!("{file}: {error}")))?;
         let content_type = kind(file, &content)?;
         return Ok((Bytes::from(content), content_type));
     }
@@ -344,7 +346,7 @@ fn kind(file: &str, content: &[u8]) -> Result<&'static str, Failure> {
     ) {
         (None | Some(Ok(_)), None, _) => Ok(JSON),
         (Some(Ok(_)), Some(Ok(_)), true) => Ok(NDJSON),
-        _ => Err(Failure::Usage(format!(
+        _ => Err(Failure::usage(format!(
             "{file} is neither JSON (.json) nor NDJSON, one object per line (.ndjson, .jsonl)"
         ))),
     }
@@ -352,7 +354,7 @@ fn kind(file: &str, content: &[u8]) -> Result<&'static str, Failure> {
 
 /// Sets one `key=value`, `key:=JSON` or `a.b=value`.
 fn set(action: &str, body: &mut Map<String, Value>, parameter: &str) -> Result<(), Failure> {
-    let wrong = |what: &str| Err(Failure::Usage(format!("{parameter:?}: {what}")));
+    let wrong = |what: &str| Err(Failure::usage(format!("{parameter:?}: {what}")));
     let Some((key, text)) = parameter.split_once('=') else {
         return wrong("expected key=value, key:=JSON, or @FILE alone");
     };
@@ -442,7 +444,10 @@ mod tests {
             &["a..b=1"],
             &["@/no/such/file"],
         ] {
-            assert!(matches!(parsed(bad), Err(Failure::Usage(_))), "{bad:?}");
+            assert!(
+                parsed(bad).is_err_and(|failure| failure.kind == ::causes::Kind::Usage),
+                "{bad:?}"
+            );
         }
     }
 
@@ -461,7 +466,12 @@ mod tests {
         ] {
             assert_eq!(kind(file, content.as_bytes()).ok(), found, "{file}: {content}");
         }
-        let Err(Failure::Usage(message)) = kind("a.xlsx", b"PK\x03") else {
+        let Err(Failure {
+            kind: ::causes::Kind::Usage,
+            message,
+            ..
+        }) = kind("a.xlsx", b"PK\x03")
+        else {
             panic!("a spreadsheet was taken")
         };
         assert!(

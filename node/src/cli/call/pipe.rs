@@ -6,13 +6,15 @@
 //! `status`. The process ends with its input.
 
 use causes::Failure;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use hyper::body::Bytes;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use server::api;
+use session::Session;
 
 use super::{JSON, notes};
+use crate::cli::exit_code;
 use crate::cli::support::client::print;
 
 #[derive(Deserialize)]
@@ -21,10 +23,10 @@ struct Header {
     idempotency_key: String,
 }
 
-pub(super) async fn serve(client: &Client) -> Result<(), Failure> {
+pub(super) async fn serve(client: &Session) -> Result<(), Failure> {
     while let (Some(header), Some(body)) = (read_line()?, read_line()?) {
         let header: Header = serde_json::from_str(&header)
-            .map_err(|error| Failure::Usage(format!("--pipe: invalid header line: {error}")))?;
+            .map_err(|error| Failure::usage(format!("--pipe: invalid header line: {error}")))?;
         let request = ApiRequest {
             key: (!api::reads(&header.action)).then_some(header.idempotency_key),
             ..ApiRequest::bytes(&header.action, JSON, Bytes::from(body))
@@ -39,14 +41,16 @@ pub(super) async fn serve(client: &Client) -> Result<(), Failure> {
 fn read_line() -> Result<Option<String>, Failure> {
     let mut line = String::new();
     let read = std::io::stdin().read_line(&mut line);
-    read.map_err(|error| Failure::Usage(format!("standard input: {error}")))?;
+    read.map_err(|error| Failure::usage(format!("standard input: {error}")))?;
     Ok((line.pop() == Some('\n')).then_some(line))
 }
 
-async fn call(client: &Client, request: &ApiRequest) -> Value {
+async fn call(client: &Session, request: &ApiRequest) -> Value {
     let mut answer = match client.call(0, request).await.map_err(Failure::from) {
         Ok(answer) => answer,
-        Err(failure) => return json!({"exit_code": failure.code(), "message": failure.to_string()}),
+        Err(failure) => {
+            return json!({"exit_code": exit_code::of(&failure), "message": failure.message.printed()});
+        }
     };
     let notes = notes(&request.action, &answer);
     let mut lines = Vec::from_iter(notes.iter().map(|note| terminal::printable(note).into_owned()));

@@ -3,13 +3,15 @@
 use std::time::Duration;
 
 use super::parameters::numbers;
-use gridseal_client::{ApiRequest, ApiResponse, Client, simulated_nodes};
+use crate::cli::support::client::keyless;
+use gridseal_client::{ApiRequest, Client, simulated_nodes};
 use proofs::epoch_text;
 use protocol::request;
 use protocol::response::books::write::Written;
 use protocol::spec::Access;
 use serde_json::Value;
 use server::base::seams::{Clock as _, SystemClock};
+use session::Response;
 use session::epoch_clock::EpochClock;
 use tokio::time::timeout;
 
@@ -17,7 +19,7 @@ use tokio::time::timeout;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// `clock` is given if it is known already.
-pub(super) async fn of(sent: &ApiRequest, answer: &ApiResponse, clock: Option<EpochClock>) -> Vec<String> {
+pub(super) async fn of(sent: &ApiRequest, answer: &Response, clock: Option<EpochClock>) -> Vec<String> {
     let spec = request::find(&sent.action).filter(|spec| spec.access == Access::Write);
     let Some(spec) = spec.filter(|_| answer.is_ok()) else {
         return Vec::new();
@@ -58,15 +60,15 @@ fn may_be_ahead(epoch: u64) -> bool {
 
 /// Asks the node that has just answered. It costs little time if that fails, and a simulated program sends no
 /// request for it.
-pub(super) async fn fetch_clock(answer: &ApiResponse) -> Option<EpochClock> {
+pub(super) async fn fetch_clock(answer: &Response) -> Option<EpochClock> {
     if simulated_nodes().is_some() {
         return None;
     }
-    let client = Client::new([answer.node.clone()], TIMEOUT);
+    let client = keyless(Client::new([answer.node.clone()], TIMEOUT));
     timeout(TIMEOUT, EpochClock::fetch(&client)).await.ok()?.ok()
 }
 
-async fn uncovered_epochs(answer: &ApiResponse) -> Option<String> {
+async fn uncovered_epochs(answer: &Response) -> Option<String> {
     let first = answer.decode::<Written>().ok()?.valid_from?;
     let before = first.checked_sub(1)?;
 

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use causes::Failure;
 use clap::Args;
 use community_manager::apply::{conflict, execute};
+use community_manager::deployment::FILE;
 use community_manager::plan::Comparison;
-use community_manager::session::FILE;
 use ledger::Role;
 use terminal::text::say;
 
@@ -30,23 +30,26 @@ pub(super) struct Command {
 
 impl Command {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = self.target.open(&self.file, Role::Operator).await?;
-        let series = session.operation.series()?;
-        let comparison = Comparison::of(&session, &series).await?;
-        comparison.keep_default_meters(&session)?;
-        if let Some(names) = comparison.exposed_names(&session).filter(|_| !self.allow_names) {
-            return Err(Failure::Usage(format!(
+        let deployment = self.target.open(&self.file, Role::Operator).await?;
+        let series = deployment.operation.series()?;
+        let comparison = Comparison::of(&deployment, &series).await?;
+        comparison.keep_default_meters(&deployment)?;
+        if let Some(names) = comparison
+            .exposed_names(&deployment)
+            .filter(|_| !self.allow_names)
+        {
+            return Err(Failure::usage(format!(
                 "{}: nothing was applied: {names}",
                 self.file.display()
             )));
         }
-        comparison.print(&session);
+        comparison.print(&deployment);
         if comparison.plan.is_empty() {
             return Ok(());
         }
-        execute(&session, &comparison.plan).await?;
-        if !Comparison::of(&session, &series).await?.plan.is_empty() {
-            return Err(conflict(&session));
+        execute(&deployment, &comparison.plan).await?;
+        if !Comparison::of(&deployment, &series).await?.plan.is_empty() {
+            return Err(conflict(&deployment));
         }
         say(&format!("Applied: the cluster matches {}.", self.file.display()));
         Ok(())

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use causes::Failure;
 use clap::Args;
+use community_manager::deployment::FILE;
 use community_manager::import::directions::Directions;
 use community_manager::import::{Community, current_epoch, sealed_before};
-use community_manager::session::FILE;
 use import::{Files, tidy};
 use ledger::Role;
 use meters::{Clock, Layout};
@@ -54,17 +54,17 @@ impl Command {
             all => (Path::new(FILE), all),
         };
         if let Some(path) = paths.iter().find(|path| is_toml(path)) {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "{} is not a meter file: name the community's file first, and a layout with --layout",
                 path.display()
             )));
         }
-        let session = self.target.open(file, Role::Metering).await?;
+        let deployment = self.target.open(file, Role::Metering).await?;
         let community = Community {
-            operation: &session.operation,
+            operation: &deployment.operation,
             file,
-            ids: &session.ids,
-            client: &session.client,
+            ids: &deployment.ids,
+            client: &deployment.client,
         };
         self.import.run(&community, paths).await
     }
@@ -134,7 +134,7 @@ impl CommunityImport {
             is_listed.keys().map(|id| &**id).partition(|id| is_listed[*id]);
         let unknown_note = community.unknown_note(&unknown);
         let (Some(first), Some(last)) = (counts.keys().next(), counts.keys().next_back()) else {
-            return Err(unknown_note.map_or_else(|| survey::no_values(&paths), Failure::Usage));
+            return Err(unknown_note.map_or_else(|| survey::no_values(&paths), Failure::usage));
         };
         unknown_note.iter().for_each(|line| text::note(line));
 
@@ -206,7 +206,7 @@ impl CommunityImport {
             }
         }
         if sources.is_empty() {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "{} has no `files`: list the meter files there, or name them on the command line",
                 community.file.display()
             )));

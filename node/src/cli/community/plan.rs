@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use causes::Failure;
 use clap::Args;
+use community_manager::deployment::FILE;
 use community_manager::directions;
 use community_manager::plan::{Comparison, command};
-use community_manager::session::FILE;
 use ledger::Role;
 use terminal::text::{self, say};
 
@@ -25,18 +25,21 @@ pub(super) struct Command {
 
 impl Command {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = self.target.open(&self.file, Role::Operator).await?;
-        let comparison = Comparison::of(&session, &session.operation.series()?).await?;
-        comparison.keep_default_meters(&session)?;
-        comparison.print(&session);
+        let deployment = self.target.open(&self.file, Role::Operator).await?;
+        let comparison = Comparison::of(&deployment, &deployment.operation.series()?).await?;
+        comparison.keep_default_meters(&deployment)?;
+        comparison.print(&deployment);
         if !comparison.plan.is_empty() {
-            if let Some(names) = comparison.exposed_names(&session) {
+            if let Some(names) = comparison.exposed_names(&deployment) {
                 text::note(&format!("warning: {names}"));
             }
-            comparison.print_signers(&session);
-            say(&format!("To make these changes: {}", command(&session, "apply")));
+            comparison.print_signers(&deployment);
+            say(&format!(
+                "To make these changes: {}",
+                command(&deployment, "apply")
+            ));
         }
-        for line in directions::lines_to_add(&session, comparison.observed.unbilled()).await {
+        for line in directions::lines_to_add(&deployment, comparison.observed.unbilled()).await {
             say(&line);
         }
         Ok(())

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use causes::Failure;
 use clap::Args;
-use community_manager::session::{Session, ids};
+use community_manager::deployment::{Deployment, ids};
 use ledger::Role;
 use protocol::request::cluster;
-use session::{refusals, rules, totals};
+use session::{rules, totals};
 use study::Operation;
 
 use crate::cli::support::client::Connection;
@@ -27,26 +27,29 @@ pub(in crate::cli) struct Target {
 
 impl Target {
     /// `role` is the one that the command needs in the community.
-    pub(super) async fn open(&self, file: &Path, role: Role) -> Result<Session, Failure> {
+    pub(super) async fn open(&self, file: &Path, role: Role) -> Result<Deployment, Failure> {
         let operation = Operation::read(file, self.variant.as_deref())?;
         let ids = ids(&operation)?;
         let scope = match role {
             Role::Metering => format!("{}meter/", ids.scope()),
             _ => ids.scope().to_string(),
         };
-        refusals::needs(role, Some(&scope));
 
-        let client = self.connection.connect(TIMEOUT).await?;
+        let client = self
+            .connection
+            .connect(TIMEOUT)
+            .await?
+            .needing(role, Some(&scope));
         totals::check_quarter_hours(&client).await?;
         let status = client.fetch(0, &cluster::Status::new()).await?;
         let in_force = status.rules_in_force();
         if in_force < 3 {
             let remedy = rules::hint(&status.rules);
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "a community needs rules 3, but this cluster uses rules {in_force}.{remedy}"
             )));
         }
-        Ok(Session {
+        Ok(Deployment {
             operation,
             ids,
             client,

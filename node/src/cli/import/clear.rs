@@ -2,17 +2,17 @@
 
 use causes::Failure;
 use clap::{ArgGroup, Args};
-use gridseal_client::Client;
 use import::clearing::{Disposition, Plan, would_clear};
 use import::{Conflicts, Window, tidy};
 use jiff::tz::TimeZone;
 use meters::Clock;
 use proofs::bill::Period;
 use protocol::id_text::quoted_id;
+use reporter::Progress;
 use serde_json::json;
+use session::Session;
 use session::epoch_clock::{EpochClock, LAST};
 use session::seal_right;
-use terminal::progress::Progress;
 use terminal::{outln, text, thousands};
 use upload::EPOCH_MS;
 use upload::approval::Remainder;
@@ -77,14 +77,14 @@ pub(super) struct Options {
 }
 
 impl Options {
-    pub(super) async fn period(&self, client: &Client, zone: &TimeZone) -> Result<Period, Failure> {
+    pub(super) async fn period(&self, client: &Session, zone: &TimeZone) -> Result<Period, Failure> {
         let last = EpochClock::fetch(client).await?.last().unwrap_or(0).to_string();
         let edges = [&self.from, &self.to].map(|edge| match edge.as_deref() {
             Some(LAST) => Some(last.as_str()),
             other => other,
         });
         let period = Period::parse_in(self.month.as_deref(), edges.into(), zone, EPOCH_MS)
-            .map_err(|error| Failure::Usage(format!("--{error}")))?;
+            .map_err(|error| Failure::usage(format!("--{error}")))?;
 
         check_epoch_numbers(client, &period, EPOCH_MS).await?;
         Ok(period)
@@ -101,11 +101,11 @@ pub(super) struct Request<'a> {
 }
 
 impl Request<'_> {
-    pub(super) async fn run(&self, client: &Client) -> Result<(), Failure> {
+    pub(super) async fn run(&self, client: &Session) -> Result<(), Failure> {
         // A mistyped meter must not pass for one without values.
         let id = tidy(self.meter);
         if !new_meters(client, std::iter::once(&*id)).await?.is_empty() {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "the ledger has no meter {}; nothing was cleared. --clear takes a meter's id, not its file",
                 quoted_id(&id)
             )));
@@ -127,7 +127,9 @@ impl Request<'_> {
 
         // Sealing the period's other epochs could bill firm contracts ahead of time.
         let window = Window::of_zeros(self.meter, plan.epochs.iter().copied());
-        let progress = Progress::new("quarter-hours", plan.epochs.len() as u64);
+        let progress = client
+            .reporter()
+            .progress("quarter-hours", plan.epochs.len() as u64);
         let mut sender = Sender::new(client, &progress).await;
         let sent = if self.seal {
             sender
@@ -143,7 +145,7 @@ impl Request<'_> {
             let mut remainder = Remainder::default();
             remainder.add(&window, &self.plan(&lookup, &window).await?.changes)?;
             if let Some(message) = remainder.request(client, batch).await? {
-                return Err(Failure::Refused(message));
+                return Err(Failure::refused(message));
             }
         }
         sent?;
@@ -184,7 +186,7 @@ impl Request<'_> {
         Ok(())
     }
 
-    async fn report(&self, client: &Client, plan: &Plan<'_>, sealed: u64) -> Result<(), Failure> {
+    async fn report(&self, client: &Session, plan: &Plan<'_>, sealed: u64) -> Result<(), Failure> {
         let cleared = plan.count(|disposition| disposition == Disposition::Cleared);
         if self.json {
             let kept = plan.count(|disposition| disposition != Disposition::Cleared);

@@ -74,7 +74,7 @@ pub(super) fn run(
     text::note(&preview.energy.to_string());
 
     lines.failed.map_or(Ok(()), |error| {
-        Err(Failure::Broken(format!("standard output: {error}")))
+        Err(Failure::broken(format!("standard output: {error}")))
     })
 }
 

@@ -9,10 +9,10 @@ use std::path::PathBuf;
 
 use causes::Failure;
 use clap::Args;
-use gridseal_client::Client;
 use import::Files;
 use ledger::Role;
-use session::{refusals, seal_right, zone};
+use session::Session;
+use session::{seal_right, zone};
 use terminal::{outln, text, thousands};
 use upload::lookup;
 use upload::run::Booking;
@@ -70,13 +70,13 @@ pub(super) struct Import {
 }
 
 impl Import {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        refusals::needs(Role::Metering, self.undo.clear.as_deref());
+    pub(super) async fn run(mut self) -> Result<(), Failure> {
+        self.credentials.needs(Role::Metering, self.undo.clear.as_deref());
 
         self.import().await.map_err(text::printable_failure)
     }
 
-    async fn connect(&self) -> Result<Client, Failure> {
+    async fn connect(&self) -> Result<Session, Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         meter_client::connect(nodes, &self.credentials).await
     }
@@ -84,8 +84,8 @@ impl Import {
     async fn clear(&self, meter: &str) -> Result<(), Failure> {
         let client = self.connect().await?;
         let zone = match &self.settings.layout.time_zone {
-            Some(name) => zone::parse(name).map_err(|why| Failure::Usage(format!("--zone: {why}")))?,
-            None => zone::of_cluster(&client).await?,
+            Some(name) => zone::parse(name).map_err(|why| Failure::usage(format!("--zone: {why}")))?,
+            None => client.zone().await?,
         };
         let request = clear::Request {
             meter,

@@ -11,7 +11,7 @@ use upload::reading::{name, read};
 use super::figures::Profiles;
 
 pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(), Failure> {
-    let failed = |why: &dyn std::fmt::Display| Failure::Usage(format!("{}: {why}", target.display()));
+    let failed = |why: &dyn std::fmt::Display| Failure::usage(format!("{}: {why}", target.display()));
     if given.is_saved() {
         return Err(failed(
             &"a new layout can't start from a saved one: leave out --layout, or delete its [[table]] blocks",
@@ -32,7 +32,7 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
         draft.examine(&name(path), || Draft::reopen(path));
         let (report, digest) = read_with_digest(path, &guessing, |_| {})?;
         if let Some(problem) = report.problems.first() {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "{}: {problem}; save the layout from a file without invalid rows",
                 path.display()
             )));
@@ -73,7 +73,7 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
         let add =
             |value: Value| profiles.add((value.meter, value.label), &[(value.epoch, value.drawn)], &clock);
         if read_with_digest(path, &saved, add)?.1 != digest {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "{}: tables with the same headings were read in different ways. Save a layout for each file, or settle the difference with options",
                 path.display()
             )));

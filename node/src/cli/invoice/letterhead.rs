@@ -72,7 +72,7 @@ pub(super) fn read(path: &Path) -> Result<Letterheads, Failure> {
 }
 
 fn parse(text: &str) -> Result<Letterheads, Failure> {
-    let file: File = toml::from_str(text).map_err(|why| Failure::Usage(why.to_string()))?;
+    let file: File = toml::from_str(text).map_err(|why| Failure::usage(why.to_string()))?;
     let Some(currency) = currency::code(&file.currency) else {
         return Err(wrong("currency", "expected an ISO 4217 code, such as \"EUR\""));
     };
@@ -197,7 +197,7 @@ fn wrong_fee(customer: &str, currency: &str) -> Failure {
 }
 
 fn wrong(key: &str, why: &str) -> Failure {
-    Failure::Usage(format!("{key}: {why}"))
+    Failure::usage(format!("{key}: {why}"))
 }
 
 #[cfg(test)]

@@ -85,7 +85,7 @@ impl Command {
 
     fn make(&self, proof_file: &Path, letterhead_file: &Path, number: &str) -> Result<(), Failure> {
         if number.is_empty() {
-            return Err(Failure::Usage(
+            return Err(Failure::usage(
                 "--number: expected a number such as 2026-014".to_owned(),
             ));
         }
@@ -164,7 +164,7 @@ impl Command {
                 if self.json {
                     causes::print_json(open);
                 }
-                return Err(causes::stop("no invoice was written", open));
+                return Err(Failure::stopped("no invoice was written", open));
             }
             (Some(out), None) => {
                 invoices::save(out, &prepared.invoice, self.force).map_err(refused)?;
@@ -184,7 +184,7 @@ impl Command {
 fn write_example(path: &Path) -> Result<(), Failure> {
     if path == Path::new("-") {
         return output::print_text(letterhead::EXAMPLE.to_owned())
-            .map_err(|error| Failure::Broken(format!("standard output: {error}")));
+            .map_err(|error| Failure::broken(format!("standard output: {error}")));
     }
     if path.exists() {
         return Err(at(path)("it exists; choose another name"));

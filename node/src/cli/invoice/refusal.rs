@@ -14,11 +14,11 @@ const NEEDS_SELLER: &str = "An invoice needs the seller's bill";
 
 pub(super) fn of_error(error: &Error, proof: &Path, letterhead: &Path) -> Failure {
     let proof = proof.display();
-    let unfit = |advice: &str| Failure::Refused(format!("{proof}: {error}. {advice}"));
+    let unfit = |advice: &str| Failure::refused(format!("{proof}: {error}. {advice}"));
     match error {
         Error::Invalid(_) | Error::NoAmount(_) => {
             let why = complete(&error.to_string(), &proofs::bill::mentions());
-            Failure::Refused(format!("{proof}: {why}"))
+            Failure::refused(format!("{proof}: {why}"))
         }
         Error::NotFinal(_) => unfit(&format!("Seal its period, and make it {AGAIN}")),
         Error::Draft => unfit("Make it again without --draft"),
@@ -30,30 +30,30 @@ pub(super) fn of_error(error: &Error, proof: &Path, letterhead: &Path) -> Failur
             "Unless you sent an invoice for it, delete that draft, and make the later bills again with --force",
         ),
 
-        Error::SellerIsCustomer(_) => Failure::Usage(format!("{error}. {NEEDS_SELLER}")),
-        Error::NoSale(_) => Failure::Refused(format!("{error}. {NEEDS_SELLER}")),
+        Error::SellerIsCustomer(_) => Failure::usage(format!("{error}. {NEEDS_SELLER}")),
+        Error::NoSale(_) => Failure::refused(format!("{error}. {NEEDS_SELLER}")),
         Error::SeveralBuyers(buyers) => {
-            Failure::Usage(format!("{error}; name one with --to: {}", list(buyers)))
+            Failure::usage(format!("{error}; name one with --to: {}", list(buyers)))
         }
-        Error::NoLetterhead(buyer) => Failure::Usage(format!(
+        Error::NoLetterhead(buyer) => Failure::usage(format!(
             "{}: {error}; add a table [customer.{buyer:?}] with a `name`",
             letterhead.display()
         )),
 
-        Error::NothingToAmend(_) => Failure::Refused(format!(
+        Error::NothingToAmend(_) => Failure::refused(format!(
             "--amend: {error}. Put the sent page beside the proof or --out, or omit --amend if there is none"
         )),
-        Error::NoDifference(_) => Failure::Refused(format!("--amend: {error}")),
+        Error::NoDifference(_) => Failure::refused(format!("--amend: {error}")),
         Error::OnlyLetterheadDiffers(outdated) => {
-            Failure::Refused(format!("--amend: {error}, but {}", how_to_cancel(outdated)))
+            Failure::refused(format!("--amend: {error}, but {}", how_to_cancel(outdated)))
         }
 
-        Error::NothingToCharge { .. } | Error::Malformed(_) => Failure::Refused(error.to_string()),
-        Error::NoInvoiceThere(_) => Failure::Usage(format!("{error}; choose another --out")),
-        Error::OtherInvoiceThere(_) => Failure::Usage(format!(
+        Error::NothingToCharge { .. } | Error::Malformed(_) => Failure::refused(error.to_string()),
+        Error::NoInvoiceThere(_) => Failure::usage(format!("{error}; choose another --out")),
+        Error::OtherInvoiceThere(_) => Failure::usage(format!(
             "{error}. If it was sent, choose another --out; if it wasn't, add --force"
         )),
-        Error::File(_) => Failure::Usage(error.to_string()),
+        Error::File(_) => Failure::usage(error.to_string()),
     }
 }
 
@@ -118,9 +118,9 @@ pub(super) fn of_conflict(Conflict { page, reason }: &Conflict, out: Option<&Pat
     );
     // A taken --out is a mistake of the command line, whatever its file is.
     if is_out {
-        Failure::Usage(message)
+        Failure::usage(message)
     } else {
-        Failure::Refused(message)
+        Failure::refused(message)
     }
 }
 

@@ -112,7 +112,7 @@ impl MakeCard {
         let mut certificate = None;
         let mut new = None;
         if self.is_certified() && !self.renew {
-            certificate = HostCertificate::load(data, &api).map_err(Failure::Usage)?;
+            certificate = HostCertificate::load(data, &api).map_err(Failure::usage)?;
         }
         if self.is_certified() && certificate.is_none() {
             if is_member && !self.renew {
@@ -122,7 +122,7 @@ impl MakeCard {
                 ));
             }
             let made = HostCertificate::generate(&api, SystemClock.now());
-            let made = made.map_err(|why| Failure::Usage(format!("--host: {why}")))?;
+            let made = made.map_err(|why| Failure::usage(format!("--host: {why}")))?;
             certificate = Some(made.certificate.clone());
             new = Some(made);
         }
@@ -145,7 +145,7 @@ impl MakeCard {
             [&key(&node_path)?, &key(&admin_path)?],
             certificate.as_ref(),
         )?;
-        let signed = Card::parse(&text).map_err(Failure::Usage)?;
+        let signed = Card::parse(&text).map_err(Failure::usage)?;
         let renewal = (is_member && self.renew)
             .then(|| self.renewal(&signed))
             .transpose()?;
@@ -197,14 +197,14 @@ impl MakeCard {
             self.rules,
             certificate,
         )
-        .map_err(Failure::Usage)
+        .map_err(Failure::usage)
     }
 
     /// Validates a trial card with dummy keys.
     fn check(&self, api: &str, peer: &str) -> Result<(), Failure> {
         let [node, admin] = [1, 2].map(|seed| SigningKey::from_bytes(&[seed; 32]));
         let trial = Card::parse(&self.issue(api, peer, [&node, &admin], None)?)
-            .map_err(Failure::Usage)?
+            .map_err(Failure::usage)?
             .card;
         let [first, second] = if self.is_certified() {
             ["--api-port", "--peer-port"]
@@ -213,14 +213,14 @@ impl MakeCard {
         };
         let shares_port = self.is_certified() && self.api_port == self.peer_port;
         if shares_port || config::split_scheme(api).1 == peer {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "{first} and {second} need different ports"
             )));
         }
-        let trial = Founders::new(vec![trial]).map_err(Failure::Usage)?;
+        let trial = Founders::new(vec![trial]).map_err(Failure::usage)?;
         Cluster::parse("the card", &trial.cluster_file(1000))
             .map(drop)
-            .map_err(|error| Failure::Usage(format!("{first} or {second}: {}", error.message)))
+            .map_err(|error| Failure::usage(format!("{first} or {second}: {}", error.message)))
     }
 
     /// This party's files with its new card, and the remaining steps.

@@ -69,7 +69,7 @@ impl MakeGenesis {
                 Vec::from_iter(oldest.map(|(card, _)| card.name.as_str())).join(", ")
             );
         }
-        let founders = Founders::new(cards).map_err(Failure::Usage)?;
+        let founders = Founders::new(cards).map_err(Failure::usage)?;
         let seconds = self
             .epoch_seconds
             .or(self.epoch_minutes.map(|minutes| minutes * 60));
@@ -183,7 +183,7 @@ fn default_zone(data: &Path) -> Result<String, Failure> {
         return Ok(UTC.to_owned());
     }
 
-    Err(Failure::Usage(format!(
+    Err(Failure::usage(format!(
         "agree on the cluster's time zone with the other parties, and name it, as in --zone {}. If they founded it without one, give \
          --zone UTC",
         local.as_deref().unwrap_or("Europe/Berlin")

@@ -28,6 +28,7 @@ use super::ClusterPaths;
 use super::support::first_rules::FirstRules;
 use super::support::founding_zone::FoundingZone;
 use super::support::{client, cluster_paths};
+use crate::cli::support::client::keyless;
 
 /// How long the nodes may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -221,7 +222,7 @@ impl Keys {
                     );
                 }
                 if init.keep_log && !genesis.keeps_log() {
-                    return Err(Failure::Usage(format!(
+                    return Err(Failure::usage(format!(
                         "--keep-log: {} exists, and its cluster was founded without keeping the log; create a new cluster with --data DIR",
                         identity::genesis_path(&data).display()
                     )));
@@ -255,7 +256,7 @@ impl Voters {
         }
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         reachability::check_listening(&nodes).await?;
-        let keys = Client::new(nodes, TIMEOUT).fetch(0, &request).await?;
+        let keys = keyless(Client::new(nodes, TIMEOUT)).fetch(0, &request).await?;
         client::print(&keys, false)?;
         errln!("A verifier must get this list from a trusted source, not from the sender of the proof.");
         Ok(())

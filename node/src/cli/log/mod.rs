@@ -8,15 +8,15 @@ mod printer;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use causes::Failure;
+use causes::{Failure, Kind};
 use clap::Args;
-use gridseal_client::Client;
 use history::lines::Narrator;
 use history::reader::{Reader, Step};
 use history::wording::Calendar;
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
 use server::audit::record::Record;
+use session::Session;
 use terminal::text;
 use tokio::time::sleep;
 
@@ -81,7 +81,9 @@ impl Command {
         let mut outage = Outage::default();
         let claimed = loop {
             match self.source.read(&mut reader, &mut keep).await {
-                Err(Failure::Unavailable(why)) if self.follow => outage.report(&why),
+                Err(failure) if failure.kind == Kind::Unavailable && self.follow => {
+                    outage.report(&failure.message.printed())
+                }
                 result => break result?,
             }
             sleep(POLL).await;
@@ -103,7 +105,7 @@ impl Command {
 }
 
 async fn follow(
-    client: &Client,
+    client: &Session,
     mut reader: Reader,
     mut narrator: Narrator<'_>,
     mut printer: Printer<'_>,
@@ -131,8 +133,8 @@ async fn follow(
         };
         match reader.catch_up(client, node, None, &mut print).await {
             Ok(claimed) => reader.replay.check_claims(&claimed)?,
-            Err(Failure::Unavailable(why)) => {
-                outage.report(&why);
+            Err(failure) if failure.kind == Kind::Unavailable => {
+                outage.report(&failure.message.printed());
                 continue;
             }
             Err(failure) => {
@@ -153,7 +155,7 @@ async fn follow(
 
 /// The place and status of the node with the longest log among those in a majority. Fails if any is of a
 /// later generation.
-async fn most_advanced(client: &Client, generation: u32) -> Result<Option<(usize, Status)>, Failure> {
+async fn most_advanced(client: &Session, generation: u32) -> Result<Option<(usize, Status)>, Failure> {
     let responses = client.fetch_local_all(&cluster::Status::new()).await?;
     let mut serving = Vec::new();
     for (node, response) in responses.into_iter().enumerate() {
@@ -171,7 +173,7 @@ async fn most_advanced(client: &Client, generation: u32) -> Result<Option<(usize
 }
 
 fn recovered() -> Failure {
-    Failure::Refused("the cluster was recovered, which may have dropped some of the actions above. Run this command again to see its present log".to_owned())
+    Failure::refused("the cluster was recovered, which may have dropped some of the actions above. Run this command again to see its present log".to_owned())
 }
 
 fn note_withheld(reader: &Reader) {

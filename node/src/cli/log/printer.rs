@@ -115,7 +115,7 @@ impl<'a> Printer<'a> {
         match writeln!(io::stdout().lock(), "{}", terminal::printable(line)) {
             Ok(()) => {}
             Err(error) if error.kind() == ErrorKind::BrokenPipe => self.is_closed = true,
-            Err(error) => return Err(Failure::Broken(format!("standard output: {error}"))),
+            Err(error) => return Err(Failure::broken(format!("standard output: {error}"))),
         }
         Ok(())
     }

@@ -11,18 +11,20 @@ use admin::member_files::MemberFiles;
 use admin::members::TIMEOUT;
 use admin::members::admission::{check_members, is_admin, missing_admins};
 use admin::{cards, dial_out, local_nodes, reachability, signing};
-use causes::{Command, Failure, at, printed};
+use causes::{Command, Failure, Kind, at, printed};
 use config::identity::card::{Card, SignedCard};
 use config::identity::{self, key_x};
 use gridseal_client::Client;
 use ledger::{Action, Genesis, NodeId};
 use protocol::response::node::status::Status;
 use serde_json::json;
+use session::Session;
 use session::leader;
 use terminal::{errln, outln};
 
 use crate::cli::support::admin_options::AdminOptions;
 use crate::cli::support::client;
+use crate::cli::support::client::keyless;
 
 /// How long to wait for a leader if the card can be accepted without one. It allows for an election.
 const KNOWN_CARD_TIMEOUT: Duration = Duration::from_secs(15);
@@ -73,7 +75,7 @@ pub(super) async fn add(
     match ask_leader(nodes, timeout).await {
         Ok((client, status)) => add_with_cluster(&addition, &client, &status).await,
         Err(why) if is_known => add_to_files_only(&addition, &why),
-        Err(why) => Err(Failure::Unavailable(format!(
+        Err(why) => Err(Failure::unavailable(format!(
             "{why}.\nNothing was changed: only the cluster can confirm {}, because your files don't list node {id} with its node key and \
              its admin key. Check --id. If the nodes have new certificates, first add another member's card. A customer can also \
              get cluster.toml and certificates.pem from a member",
@@ -82,9 +84,9 @@ pub(super) async fn add(
     }
 }
 
-async fn ask_leader(nodes: Vec<String>, timeout: Duration) -> Result<(Client, Status), Failure> {
+async fn ask_leader(nodes: Vec<String>, timeout: Duration) -> Result<(Session, Status), Failure> {
     reachability::check_listening(&nodes).await?;
-    let client = Client::new(nodes, TIMEOUT);
+    let client = keyless(Client::new(nodes, TIMEOUT));
     let view = leader::require_within(&client, timeout).await?;
     Ok((client, view.status))
 }
@@ -98,9 +100,9 @@ fn add_to_files_only(addition: &Addition<'_>, why: &Failure) -> Result<(), Failu
     files.write()?;
 
     // The message of a refused certificate advises this very command.
-    let cause = match why {
-        Failure::Usage(_) => "no node could be reached with the certificates that you had".to_owned(),
-        other => other.to_string(),
+    let cause = match why.kind {
+        Kind::Usage => "no node could be reached with the certificates that you had".to_owned(),
+        _ => why.message.printed(),
     };
     errln!("No leader answered: {}.", terminal::printable(&cause));
     errln!(
@@ -129,7 +131,7 @@ fn enter(addition: &Addition<'_>, files: &mut MemberFiles) -> Result<(), Failure
     let id = addition.id;
     let card = &signed.card;
     if !addition.allow_older && files.has_newer_card(id, signed)? {
-        return Err(Failure::Refused(format!(
+        return Err(Failure::refused(format!(
             "{}: your files have a newer card of node {id}, so nothing was changed. Get its party's current card, or pass --allow-older if \
              the node really uses this one",
             path.display()
@@ -158,7 +160,7 @@ fn enter(addition: &Addition<'_>, files: &mut MemberFiles) -> Result<(), Failure
     Ok(())
 }
 
-async fn add_with_cluster(addition: &Addition<'_>, client: &Client, status: &Status) -> Result<(), Failure> {
+async fn add_with_cluster(addition: &Addition<'_>, client: &Session, status: &Status) -> Result<(), Failure> {
     let Addition {
         options,
         path,
@@ -184,7 +186,7 @@ async fn add_with_cluster(addition: &Addition<'_>, client: &Client, status: &Sta
     let is_admin = is_admin(client, &data).await?;
     let mut responses = Vec::new();
     if !is_admin && !is_registered && !seems_unmoved {
-        return Err(Failure::Refused(format!(
+        return Err(Failure::refused(format!(
             "{} is not an admin's key, so this command only updates your files; repeat it once the admins have added node {id}",
             identity::admin_key_path(&data).display()
         )));
@@ -204,11 +206,11 @@ async fn add_with_cluster(addition: &Addition<'_>, client: &Client, status: &Sta
     let is_voter = status.voters.contains(&id);
     if is_admin && !is_voter {
         let promoted = signing::submit(client, &data, Action::PromoteNode { node: id }).await;
-        responses.push(promoted.map_err(|failure| match failure {
-            Failure::Refused(why) => Failure::Refused(format!(
+        responses.push(promoted.map_err(|failure| match failure.kind {
+            Kind::Refused => failure.reworded(|why| format!(
                 "the registration of node {id} is signed, but its promotion was refused: {why}. Repeat this command once the node runs"
             )),
-            failure => failure,
+            _ => failure,
         })?);
     }
 

@@ -4,15 +4,15 @@ use admin::members::endorsement::unlinked;
 use admin::signing;
 use causes::Failure;
 use config::identity::key_x;
-use gridseal_client::Client;
 use protocol::response::node::cluster::Unlinked;
 use serde_json::json;
+use session::Session;
 use terminal::outln;
 
 use crate::cli::support::admin_options::AdminOptions;
 use crate::cli::support::client;
 
-pub(super) async fn run(client: &Client, options: &AdminOptions) -> Result<(), Failure> {
+pub(super) async fn run(client: &Session, options: &AdminOptions) -> Result<(), Failure> {
     let node_count = options.node_count()?;
     let Unlinked { voters: sets, admins } = unlinked(client, node_count).await?;
     for voters in &sets {

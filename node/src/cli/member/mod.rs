@@ -19,10 +19,10 @@ use causes::Failure;
 use clap::{Args, Subcommand};
 use config::identity::{self, parse_key_x};
 use config::{Cluster, check_address};
-use gridseal_client::Client;
 use proofs::table;
 use serde_json::json;
 use server::runtime::admin_command::AdminTask;
+use session::Session;
 use session::leader;
 use terminal::{errln, outln, text};
 
@@ -187,14 +187,14 @@ impl Member {
                 return Ok(());
             }
             Action::Key { id, key } => {
-                let key = parse_key_x(&key).map_err(|error| Failure::Usage(format!("--key: {error}")))?;
+                let key = parse_key_x(&key).map_err(|error| Failure::usage(format!("--key: {error}")))?;
                 let peer = None;
                 let action = ledger::Action::RegisterNode { node: id, key, peer };
                 (id, action, "has a new key; restart it")
             }
             Action::Add { id, peer, key, .. } => {
                 let key = parse_key_x(&key.unwrap_or_default())
-                    .map_err(|error| Failure::Usage(format!("--key: {error}")))?;
+                    .map_err(|error| Failure::usage(format!("--key: {error}")))?;
                 let done = if Membership::Voter.reached(&leader::wait(&client).await?.status, id) {
                     MOVED
                 } else {
@@ -297,7 +297,7 @@ fn files_without(options: &AdminOptions, id: u64) -> Result<Option<MemberFiles>,
     Ok(files.remove(id)?.then_some(files))
 }
 
-async fn list(client: &Client, json: bool) -> Result<(), Failure> {
+async fn list(client: &Session, json: bool) -> Result<(), Failure> {
     let status = leader::wait_briefly(client).await?.status;
     if json {
         let members = json!({

@@ -35,6 +35,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use self::encryption_flags::EncryptionFlags;
 use self::join_options::Join;
 use super::ClusterPaths;
+use super::exit_code;
 use super::printed_commands::Plain;
 use super::support::cluster_paths;
 use super::support::founding_permit::Founding;
@@ -113,27 +114,27 @@ impl Node {
             (None, []) => "has no node's key; check the working directory and --data".to_owned(),
             (None, ids) => format!("has the keys of the nodes {ids:?}; choose one with --id"),
         };
-        Err(Failure::Usage(format!("{}: {why}", data.display())))
+        Err(Failure::usage(format!("{}: {why}", data.display())))
     }
 
     pub(super) async fn run(mut self) -> Result<(), Failure> {
         self.join.run(&self.place).await?;
         self.id = self.find_id()?;
         let log = LogQueue::start(std::io::stderr())
-            .map_err(|error| Failure::Broken(format!("can't set up logging: {error}")))?;
+            .map_err(|error| Failure::broken(format!("can't set up logging: {error}")))?;
         self.log(Arc::clone(&log))?;
         // Actors without an arbiter of their own share the node's thread.
         let ended = tokio::task::LocalSet::new()
             .run_until(self.serve(Arc::clone(&log)))
             .await;
         log.drain(LAST_LINES);
-        ended.inspect_err(|failure| exit_soon(failure.code()))
+        ended.inspect_err(|failure| exit_soon(exit_code::of(failure)))
     }
 
     fn log(&self, queue: Arc<LogQueue>) -> Result<(), Failure> {
         let directives = std::env::var("GRIDSEAL_LOG").unwrap_or_default();
         let filter = log_filter::parse(&directives)
-            .map_err(|error| Failure::Usage(format!("GRIDSEAL_LOG={directives:?}: {error}")))?;
+            .map_err(|error| Failure::usage(format!("GRIDSEAL_LOG={directives:?}: {error}")))?;
         let lines = tracing_subscriber::fmt()
             .with_env_filter(filter)
             .with_writer(queue)
@@ -144,7 +145,7 @@ impl Node {
         } else {
             lines.fmt_fields(TextFields).try_init()
         };
-        installed.map_err(|error| Failure::Broken(format!("can't set up logging: {error}")))
+        installed.map_err(|error| Failure::broken(format!("can't set up logging: {error}")))
     }
 
     /// Starts the node, and runs it until it is told to stop or fails.
@@ -183,7 +184,7 @@ impl Node {
         drop(plain);
 
         match stopped.or(closed.err()) {
-            Some(why) => Err(Failure::Broken(why.printed())),
+            Some(why) => Err(Failure::broken(why.printed())),
             None => Ok(()),
         }
     }
@@ -254,7 +255,7 @@ impl Node {
         }
 
         let ids: Vec<String> = cluster.nodes.iter().map(|node| node.id.to_string()).collect();
-        Err(Failure::Usage(format!(
+        Err(Failure::usage(format!(
             "no node {} in {}; it has {}",
             self.id,
             cluster.source,
@@ -268,7 +269,7 @@ impl Node {
             Ok(index) => ByzantineConfig {
                 from: index
                     .parse()
-                    .map_err(|_| Failure::Usage(format!("{CORRUPT}={index:?}: expected a log index")))?,
+                    .map_err(|_| Failure::usage(format!("{CORRUPT}={index:?}: expected a log index")))?,
                 what: Misbehaviour::Books,
             },
             Err(_) if self.wrong => ByzantineConfig {
@@ -280,7 +281,7 @@ impl Node {
 
         if !identity.genesis.development {
             let switch = if self.wrong { "--wrong" } else { CORRUPT };
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "{switch} falsifies this node's ledger, which only a development cluster allows; start the node without it"
             )));
         }
@@ -294,7 +295,7 @@ impl Node {
         // A node that has run before still starts: the majority may need it, and its log may have a policy
         // that overrides `[seal]`.
         if lacks_key && is_unused(&self.disk_directory()) {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "{} is missing, so nothing would be sealed while this node leads. Copy the gateway key from another node. If the cluster has \
                  a sealing policy (access.setSealPolicy), delete `auto = true` under [seal] in {} instead",
                 gateway_key_path(&self.place.data).display(),
@@ -322,7 +323,7 @@ impl Node {
 
         if self.breakable && settings.config.genesis.development {
             let (channel, faults, ends) = ParentChannel::at_standard_input(self.id).map_err(|error| {
-                Failure::Usage(format!("--breakable: standard input is not a socket: {error}"))
+                Failure::usage(format!("--breakable: standard input is not a socket: {error}"))
             })?;
             let members = &settings.config.cluster.nodes;
             seams.disk = Arc::new(SlowDisk {
@@ -394,7 +395,7 @@ fn warn_of_unspecified_addresses(cluster: &Cluster) {
 }
 
 fn install_handler(kind: SignalKind) -> Result<Signal, Failure> {
-    signal(kind).map_err(|error| Failure::Broken(format!("can't install a signal handler: {error}")))
+    signal(kind).map_err(|error| Failure::broken(format!("can't install a signal handler: {error}")))
 }
 
 /// Ends the process even if printing the reason blocks, so that its supervisor restarts it.

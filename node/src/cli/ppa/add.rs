@@ -7,9 +7,9 @@ use clap::Args;
 use formatting::quantity;
 use ledger::model::contract::WHOLE_SHARE;
 use ppa::conflicts::{self, Effect};
+use ppa::editor::Editor;
 use ppa::limit::Limit;
 use ppa::pool::{Admission, Newcomer, Sharing};
-use ppa::session::Session;
 use ppa::waiting::{self, Kind, NewPpa, Request};
 use ppa::wording::how_to_replace;
 use protocol::Call as _;
@@ -72,71 +72,71 @@ pub(super) struct Add {
 impl Add {
     pub(super) async fn run(self) -> Result<(), Failure> {
         if self.share.is_some() && self.sharing().is_none() {
-            return Err(Failure::Usage("--share needs --delivery shared".to_owned()));
+            return Err(Failure::usage("--share needs --delivery shared".to_owned()));
         }
 
-        let session = self.options.open().await?;
-        let calendar = &session.calendar;
-        let given = session.date()?;
+        let editor = self.options.open().await?;
+        let calendar = &editor.calendar;
+        let given = editor.date()?;
         let end = self.to.as_deref().map(|to| calendar.read("to", to)).transpose()?;
         let epochs = given.unwrap_or(calendar.next())..end.unwrap_or(u64::MAX);
-        session.warn_of_distant_number("to", self.to.as_deref()).await?;
+        editor.warn_of_distant_number("to", self.to.as_deref()).await?;
         let energy = self.energy.per_epoch(calendar.epoch_ms())?;
-        if let Some(existing) = session.find(&self.id).await? {
-            self.repeat(&session, &existing, energy, given, epochs.end)?;
-            self.advise(&session, given).await;
+        if let Some(existing) = editor.find(&self.id).await? {
+            self.repeat(&editor, &existing, energy, given, epochs.end)?;
+            self.advise(&editor, given).await;
             return Ok(());
         }
 
         if epochs.is_empty() {
             let start = calendar.show(epochs.start);
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "--to: expected an end after the start, {start}; --from sets another start"
             )));
         }
         for side in self.roles() {
-            session.refuse_community(side).await?;
+            editor.refuse_community(side).await?;
         }
-        let acts_for_both = self.roles().iter().all(|side| session.operates(side));
+        let acts_for_both = self.roles().iter().all(|side| editor.operates(side));
         if acts_for_both && self.notice.is_some() {
-            return Err(Failure::Usage(
+            return Err(Failure::usage(
                 "--notice is for a proposal to another party, but you act for both sides".to_owned(),
             ));
         }
 
-        let others = self.ppas_of_sides(&session).await?;
+        let others = self.ppas_of_sides(&editor).await?;
         let request = self.request(energy, given, epochs.end);
-        let admission = self.join_pool(&session, &others, &request, &epochs).await?;
+        let admission = self.join_pool(&editor, &others, &request, &epochs).await?;
         let twin = others
             .iter()
             .find(|other| other.roles() == self.roles() && other.overlaps(&epochs));
-        let harm = twin.map(|twin| describe_overlap(&session, twin, epochs.start));
-        conflicts::resolve(&session, &request, &[], Effect::Write { harm }).await?;
+        let harm = twin.map(|twin| describe_overlap(&editor, twin, epochs.start));
+        conflicts::resolve(&editor, &request, &[], Effect::Write { harm }).await?;
 
         let pool_priority = match &admission {
             // The pool may change before this PPA takes effect, so let the ledger decide if it can.
-            Some(_) if session.keeps_pools().await? => Some(Priority::Pool),
+            Some(_) if editor.keeps_pools().await? => Some(Priority::Pool),
             Some(admission) => admission.priority.map(Priority::Number),
             None => None,
         };
         if acts_for_both {
             let priority = pool_priority.unwrap_or(Priority::Number(last_priority(&others)));
-            self.create(&session, priority, energy, epochs).await?;
+            self.create(&editor, priority, energy, epochs).await?;
         } else {
             let priority = pool_priority.unwrap_or(Priority::Last);
-            self.propose(&session, priority, energy, epochs).await?;
+            self.propose(&editor, priority, energy, epochs).await?;
         }
 
         if let Some(admission) = admission {
             admission.describe_effect();
             if !acts_for_both {
-                admission.describe_approvals(&session);
+                admission.describe_approvals(&editor);
             }
         }
         if let Some(twin) = twin.filter(|twin| twin.is_proposal()) {
             say(&format!("{}.", still_open(twin)));
         }
-        self.advise(&session, given).await;
+        self.advise(&editor, given).await;
         Ok(())
     }
 
@@ -152,7 +152,7 @@ impl Add {
     /// `None` unless it is shared.
     async fn join_pool(
         &self,
-        session: &Session<'_>,
+        editor: &Editor<'_>,
         others: &[Ppa],
         request: &Request,
         epochs: &Range<u64>,
@@ -160,8 +160,8 @@ impl Add {
         let Some(sharing) = self.sharing() else {
             return Ok(None);
         };
-        if !session.rights.reads(&self.seller) {
-            return Err(Failure::Refused(format!(
+        if !editor.rights.reads(&self.seller) {
+            return Err(Failure::refused(format!(
                 "a shared PPA joins the other shared PPAs of {}, which your key may not read. Let that seller's operator propose it with \
                  the same command, and then approve it",
                 quoted(&self.seller)
@@ -169,8 +169,8 @@ impl Add {
         }
 
         // This command repeats or replaces those that it leaves out.
-        let next = session.calendar.next();
-        let mut waiting = waiting::read_all(&session.client, &[]).await?;
+        let next = editor.calendar.next();
+        let mut waiting = waiting::read_all(&editor.client, &[]).await?;
         waiting.retain(|old| old.request != *request && !request.conflicts_with(&old.request, next, 0));
 
         let newcomer = Newcomer {
@@ -179,7 +179,7 @@ impl Add {
             sharing,
             epochs: epochs.clone(),
         };
-        newcomer.admit(others, &waiting, &session.calendar).map(Some)
+        newcomer.admit(others, &waiting, &editor.calendar).map(Some)
     }
 
     fn request(&self, energy: i64, from: Option<u64>, end: u64) -> Request {
@@ -200,17 +200,17 @@ impl Add {
     }
 
     /// The PPAs of the seller and of the buyer, each once.
-    async fn ppas_of_sides(&self, session: &Session<'_>) -> Result<Vec<Ppa>, Failure> {
-        let mut all = ppas::of(&session.client, Some(&self.buyer)).await?;
+    async fn ppas_of_sides(&self, editor: &Editor<'_>) -> Result<Vec<Ppa>, Failure> {
+        let mut all = ppas::of(&editor.client, Some(&self.buyer)).await?;
         all.retain(|ppa| !ppa.roles().contains(&self.seller.as_str()));
-        all.extend(ppas::of(&session.client, Some(&self.seller)).await?);
+        all.extend(ppas::of(&editor.client, Some(&self.seller)).await?);
         Ok(all)
     }
 
     /// Points out what the added PPA got by default: its start, and its place in the merit order.
-    async fn advise(&self, session: &Session<'_>, given: Option<u64>) {
+    async fn advise(&self, editor: &Editor<'_>, given: Option<u64>) {
         // The write has succeeded, so a failed read must not fail the command.
-        let Ok(all) = self.ppas_of_sides(session).await else {
+        let Ok(all) = self.ppas_of_sides(editor).await else {
             return text::note(
                 "warning: its place in the merit order couldn't be read; repeat the command to check it",
             );
@@ -232,7 +232,7 @@ impl Add {
                 how_to_replace(&self.id)
             ));
         }
-        place::advise(session, new, &all);
+        place::advise(editor, new, &all);
     }
 
     fn roles(&self) -> [&str; 2] {
@@ -241,7 +241,7 @@ impl Add {
 
     async fn create(
         &self,
-        session: &Session<'_>,
+        editor: &Editor<'_>,
         priority: Priority,
         energy: i64,
         epochs: Range<u64>,
@@ -254,20 +254,20 @@ impl Add {
         request.share = self.fraction();
         request.energy_total = self.total;
         request.valid_until = self.to.is_some().then(|| epochs.end - 1);
-        let response = session.send_dated(request, contract::Add::valid_from).await?;
-        let effect = self.effect(session, energy, epochs.end);
-        if !session.report_waiting(&response, session.date()?, &effect).await {
+        let response = editor.send_dated(request, contract::Add::valid_from).await?;
+        let effect = self.effect(editor, energy, epochs.end);
+        if !editor.report_waiting(&response, editor.date()?, &effect).await {
             let written: WrittenContract = response.parse(contract::Add::NAME)?;
             let first = written.fields.valid_from.unwrap_or(epochs.start);
-            say(&format!("From {}, {effect}.", session.calendar.show(first)));
-            resealing::advise(session, &written.fields, first..epochs.end).await;
+            say(&format!("From {}, {effect}.", editor.calendar.show(first)));
+            resealing::advise(editor, &written.fields, first..epochs.end).await;
         }
         Ok(())
     }
 
     async fn propose(
         &self,
-        session: &Session<'_>,
+        editor: &Editor<'_>,
         priority: Priority,
         energy: i64,
         epochs: Range<u64>,
@@ -280,13 +280,13 @@ impl Add {
         request.share = self.fraction();
         request.energy_total = self.total;
         request.valid_until = self.to.is_some().then(|| epochs.end - 1);
-        request.valid_from = session.date()?;
+        request.valid_from = editor.date()?;
         request.notice = self.notice;
-        let response = session.send(&request).await?;
+        let response = editor.send(&request).await?;
         if response.code() == "unknown_asset"
-            && let Some(other) = self.roles().into_iter().find(|side| !session.operates(side))
+            && let Some(other) = self.roles().into_iter().find(|side| !editor.operates(side))
         {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "nothing was proposed, because {} doesn't exist. If the id is right, its operator must first run: {}",
                 quoted(other),
                 Command::new("asset add")
@@ -298,11 +298,11 @@ impl Add {
         let written: WrittenContract = response.parse(contract::Propose::NAME)?;
         let from = request.valid_from.map_or_else(
             || "the epoch after its approval".to_owned(),
-            |from| session.calendar.show(from),
+            |from| editor.calendar.show(from),
         );
         say(&format!(
             "Proposed: from {from}, {}.",
-            self.effect(session, energy, epochs.end)
+            self.effect(editor, energy, epochs.end)
         ));
         // Cutting a firm PPA short of its agreed end always takes both sides.
         let has_fixed_term = self.delivery == "firm" && self.to.is_some();
@@ -330,7 +330,7 @@ impl Add {
     /// Succeeds if the existing PPA is the one that this command would add.
     fn repeat(
         &self,
-        session: &Session<'_>,
+        editor: &Editor<'_>,
         ppa: &Ppa,
         energy: i64,
         start: Option<u64>,
@@ -340,7 +340,7 @@ impl Add {
         let offer = ppa.current.offer.as_ref();
         let id = quoted(ppa.id());
         let lifetime = ppa.lifetime();
-        let calendar = &session.calendar;
+        let calendar = &editor.calendar;
         let has_figures = |version: &Version| {
             (version.valid_from, version.price, version.energy) == (lifetime.start, self.price, energy)
         };
@@ -352,13 +352,13 @@ impl Add {
             && offer.map_or(0, |offer| offer.notice) == self.notice.unwrap_or(0);
         if !is_same {
             let start = calendar.show(lifetime.start);
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "{id} exists with other terms, and begins at {start}. {}",
                 how_to_correct(ppa)
             )));
         }
         if ppa.has_lapsed() {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "the proposal {id} has lapsed; propose it again under a new id"
             )));
         }
@@ -382,7 +382,7 @@ impl Add {
         Ok(())
     }
 
-    fn effect(&self, session: &Session<'_>, energy: i64, end: u64) -> String {
+    fn effect(&self, editor: &Editor<'_>, energy: i64, end: u64) -> String {
         let [id, seller, buyer] = [&self.id, &self.seller, &self.buyer].map(|id| quoted(id));
         let energy = kwh(energy);
         let price = cents(self.price);
@@ -403,7 +403,7 @@ impl Add {
         parts.extend(
             self.to
                 .is_some()
-                .then(|| format!("until {}", session.calendar.show(end))),
+                .then(|| format!("until {}", editor.calendar.show(end))),
         );
         parts.extend(
             self.notice
@@ -419,11 +419,11 @@ fn last_priority(others: &[Ppa]) -> i64 {
     all.map(|dated| dated.priority).max().unwrap_or(0) + 1
 }
 
-fn describe_overlap(session: &Session<'_>, twin: &Ppa, start: u64) -> String {
+fn describe_overlap(editor: &Editor<'_>, twin: &Ppa, start: u64) -> String {
     format!(
         "{} has the same seller and buyer, so both would deliver from {}. {}",
         quoted(twin.id()),
-        session.calendar.show(start.max(twin.lifetime().start)),
+        editor.calendar.show(start.max(twin.lifetime().start)),
         how_to_correct(twin)
     )
 }

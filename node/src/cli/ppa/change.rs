@@ -5,16 +5,16 @@ use std::slice;
 use causes::{Command, Failure, complete, printed};
 use clap::{ArgGroup, Args};
 use formatting::quantity;
-use gridseal_client::ApiResponse;
 use ppa::conflicts::{self, Effect};
+use ppa::editor::Editor;
 use ppa::limit::Limit;
-use ppa::session::Session;
 use ppa::waiting::{Kind, Request};
 use protocol::Call as _;
 use protocol::request::contract::Replace;
 use protocol::response::books::contract::WrittenContract;
 use protocol::response::books::ppa::{Ppa, Version};
 use protocol::response::books::write::Pending;
+use session::Response;
 use terminal::text::{self, say};
 use terminal::{cents, kwh};
 
@@ -51,15 +51,15 @@ pub(super) struct Change {
 
 impl Change {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = self.options.open().await?;
-        let ppa = session.existing(&self.id).await?;
-        let calendar = &session.calendar;
+        let editor = self.options.open().await?;
+        let ppa = editor.existing(&self.id).await?;
+        let calendar = &editor.calendar;
         let lifetime = ppa.lifetime();
-        let given = session.date_in(&ppa)?.map(|given| given.max(lifetime.start));
+        let given = editor.date_in(&ppa)?.map(|given| given.max(lifetime.start));
         let first = given.unwrap_or(calendar.next().max(lifetime.start));
-        check_changeable(&session, &ppa, first)?;
+        check_changeable(&editor, &ppa, first)?;
         let (Some(old), Some(newest)) = (ppa.version_in(first), ppa.versions.last()) else {
-            return Err(Failure::Broken(
+            return Err(Failure::broken(
                 "the node shows a PPA without a version".to_owned(),
             ));
         };
@@ -77,9 +77,9 @@ impl Change {
             .filter(|version| !version.dropped && version.valid_from > first);
         // Repeating a change with `--from start`, as its message advises, only extends it.
         let lost: Vec<_> = later
-            .filter(|version| differs(version) || !session.is_from_start())
+            .filter(|version| differs(version) || !editor.is_from_start())
             .collect();
-        let harm = describe_loss(&session, &ppa, &lost);
+        let harm = describe_loss(&editor, &ppa, &lost);
 
         let effect = self.effect(&ppa, new_energy);
         let drops = newest.valid_from > first;
@@ -89,26 +89,26 @@ impl Change {
             kind: Kind::Version { price, energy },
         };
         if !drops && !differs(old) {
-            conflicts::resolve(&session, &wanted, slice::from_ref(&ppa), Effect::Nothing).await?;
+            conflicts::resolve(&editor, &wanted, slice::from_ref(&ppa), Effect::Nothing).await?;
             say(&format!(
                 "Nothing was changed: from {}, {effect} already.",
                 calendar.show(old.valid_from)
             ));
             return Ok(());
         }
-        conflicts::resolve(&session, &wanted, slice::from_ref(&ppa), Effect::Write { harm }).await?;
+        conflicts::resolve(&editor, &wanted, slice::from_ref(&ppa), Effect::Write { harm }).await?;
 
         let mut request = Replace::new(&newest.id, "", price, energy).drop_later(drops);
         request.valid_from = given;
-        let response = send(&session, &ppa, request).await?;
-        if session.report_waiting(&response, given, &effect).await {
+        let response = send(&editor, &ppa, request).await?;
+        if editor.report_waiting(&response, given, &effect).await {
             for version in lost {
                 say(&format!(
                     "Approving it drops the change to {}.",
-                    describe_version(&session, version)
+                    describe_version(&editor, version)
                 ));
             }
-            rivals::warn(&session, &ppa, &response.decode::<Pending>()?, price).await;
+            rivals::warn(&editor, &ppa, &response.decode::<Pending>()?, price).await;
             if first < calendar.current() {
                 say(SENT_BILLS);
             }
@@ -125,13 +125,13 @@ impl Change {
         for version in lost {
             say(&format!(
                 "The change to {} was dropped.",
-                describe_version(&session, version)
+                describe_version(&editor, version)
             ));
         }
         if let Some(note) = written.note {
             text::note(&format!("warning: {}", complete(&note, &written.mentions)));
         }
-        if resealing::advise(&session, &ppa.current.fields, first..lifetime.end).await {
+        if resealing::advise(&editor, &ppa.current.fields, first..lifetime.end).await {
             say(SENT_BILLS);
         }
         Ok(())
@@ -197,7 +197,7 @@ fn describe_delivery(ppa: &Ppa, energy: i64) -> String {
 }
 
 /// Names the later versions that a change would drop, if there are any.
-fn describe_loss(session: &Session<'_>, ppa: &Ppa, lost: &[&Version]) -> Option<String> {
+fn describe_loss(editor: &Editor<'_>, ppa: &Ppa, lost: &[&Version]) -> Option<String> {
     let (next, more) = lost.split_first()?;
     let more = if more.is_empty() {
         String::new()
@@ -207,16 +207,16 @@ fn describe_loss(session: &Session<'_>, ppa: &Ppa, lost: &[&Version]) -> Option<
     Some(format!(
         "this would drop the later change of {} to {}{more}",
         quoted(ppa.id()),
-        describe_version(session, next)
+        describe_version(editor, next)
     ))
 }
 
-fn describe_version(session: &Session<'_>, version: &Version) -> String {
+fn describe_version(editor: &Editor<'_>, version: &Version) -> String {
     format!(
         "{} and {} from {}",
         cents(version.price),
         kwh(version.energy),
-        session.calendar.show(version.valid_from)
+        editor.calendar.show(version.valid_from)
     )
 }
 
@@ -224,13 +224,13 @@ fn both(price: Option<String>, energy: Option<String>) -> String {
     price.into_iter().chain(energy).collect::<Vec<_>>().join(" and ")
 }
 
-fn check_changeable(session: &Session<'_>, ppa: &Ppa, first: u64) -> Result<(), Failure> {
+fn check_changeable(editor: &Editor<'_>, ppa: &Ppa, first: u64) -> Result<(), Failure> {
     let id = quoted(ppa.id());
     let lifetime = ppa.lifetime();
-    Err(Failure::Refused(if lifetime.is_empty() {
+    Err(Failure::refused(if lifetime.is_empty() {
         format!("{id} was ended before it began; add a PPA under a new id")
     } else if first >= lifetime.end {
-        let end = session.calendar.show(lifetime.end);
+        let end = editor.calendar.show(lifetime.end);
         format!("{id} ends at {end}, before this change; give an earlier --from, such as `start`")
     } else if ppa.is_proposal() {
         let end = Command::new("ppa end").operand(ppa.id()).printed();
@@ -242,7 +242,7 @@ fn check_changeable(session: &Session<'_>, ppa: &Ppa, first: u64) -> Result<(), 
 
 /// Sends the replacement under the next free id. Both sides choose the same, so the same command from the
 /// other side approves it.
-async fn send(session: &Session<'_>, ppa: &Ppa, mut request: Replace) -> Result<ApiResponse, Failure> {
+async fn send(editor: &Editor<'_>, ppa: &Ppa, mut request: Replace) -> Result<Response, Failure> {
     let id = quoted(ppa.id());
     for number in (ppa.versions.len() + 1..).take(IDS_TRIED) {
         let suffix = format!("@{number}");
@@ -252,11 +252,11 @@ async fn send(session: &Session<'_>, ppa: &Ppa, mut request: Replace) -> Result<
             .take(LONGEST_ID - suffix.len())
             .chain(suffix.chars())
             .collect();
-        let response = session.send_version(&request).await?;
+        let response = editor.send_version(&request).await?;
         match response.code() {
             "contract_exists" => {}
             "contract_changed" => {
-                return Err(Failure::Refused(format!(
+                return Err(Failure::refused(format!(
                     "somebody else has just changed {id}; check `{}`, and try again",
                     printed("ppa list")
                 )));
@@ -264,7 +264,7 @@ async fn send(session: &Session<'_>, ppa: &Ppa, mut request: Replace) -> Result<
             _ => return Ok(response),
         }
     }
-    Err(Failure::Refused(format!(
+    Err(Failure::refused(format!(
         "the ids of the next versions of {id} are taken; choose one with `{}`",
         printed("call contract.replace")
     )))

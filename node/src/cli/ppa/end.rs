@@ -34,12 +34,12 @@ pub(super) struct End {
 
 impl End {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = self.options.open().await?;
-        let ppa = session.existing(&self.id).await?;
-        let calendar = &session.calendar;
+        let editor = self.options.open().await?;
+        let ppa = editor.existing(&self.id).await?;
+        let calendar = &editor.calendar;
         if let Some(to) = &self.to {
             let from = calendar.argument(calendar.read("to", to)?);
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "--to: this command takes the time from which the PPA delivers nothing. To end it then, run `{}`",
                 Command::new("ppa end")
                     .operand(ppa.id())
@@ -48,14 +48,14 @@ impl End {
             )));
         }
 
-        let given = session.date_in(&ppa)?;
+        let given = editor.date_in(&ppa)?;
         let id = quoted(ppa.id());
         let lifetime = ppa.lifetime();
         let offer = ppa
             .current
             .offer
             .as_ref()
-            .filter(|_| session.has_roles() && !ppa.is_proposal());
+            .filter(|_| editor.has_roles() && !ppa.is_proposal());
         let notice = offer.map_or(0, |offer| offer.notice);
         let wanted = given.unwrap_or(calendar.next().saturating_add(notice));
         let old_end = calendar.show(lifetime.end.max(lifetime.start));
@@ -70,7 +70,7 @@ impl End {
             kind: Kind::Status(Change::Cancel),
         };
         if is_done {
-            conflicts::resolve(&session, &ending, slice::from_ref(&ppa), Effect::Nothing).await?;
+            conflicts::resolve(&editor, &ending, slice::from_ref(&ppa), Effect::Nothing).await?;
             say(&format!(
                 "Nothing was changed: from {old_end}, {id} already delivers nothing."
             ));
@@ -91,14 +91,14 @@ impl End {
                 "{id} expires at {old_end}, and a later end can't extend it"
             ))
         };
-        conflicts::resolve(&session, &ending, slice::from_ref(&ppa), Effect::Write { harm }).await?;
+        conflicts::resolve(&editor, &ending, slice::from_ref(&ppa), Effect::Write { harm }).await?;
 
         let mut request = Cancel::new(ppa.id());
         // For a key with roles, the ledger's own default is the next epoch, plus the notice.
-        request.valid_from = if session.has_roles() { given } else { Some(wanted) };
-        let response = session.send(&request).await?;
+        request.valid_from = if editor.has_roles() { given } else { Some(wanted) };
+        let response = editor.send(&request).await?;
         let effect = format!("{id} delivers nothing");
-        if session.report_waiting(&response, given, &effect).await {
+        if editor.report_waiting(&response, given, &effect).await {
             return Ok(());
         }
         let written: WrittenContract = response.parse(Cancel::NAME)?;
@@ -128,7 +128,7 @@ impl End {
         }
 
         let changed = end.min(lifetime.end).max(lifetime.start)..end.max(lifetime.end);
-        resealing::advise(&session, &ppa.current.fields, changed).await;
+        resealing::advise(&editor, &ppa.current.fields, changed).await;
         Ok(())
     }
 }

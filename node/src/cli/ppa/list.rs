@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use causes::{Command, Failure, printed};
 use clap::Args;
-use gridseal_client::Client;
 use ledger::Role;
 use ledger::model::contract::Change;
 use ppa::calendar::Calendar;
@@ -17,8 +16,9 @@ use ppa::wording::names;
 use proofs::table;
 use protocol::request::{access, asset};
 use protocol::response::books::ppa::{Ppa, Version};
+use session::Session;
 use session::epoch_clock::EpochClock;
-use session::{ppas, refusals};
+use session::ppas;
 use terminal::text::{self, say};
 use terminal::{cents, kwh, outln};
 
@@ -64,11 +64,12 @@ pub(super) struct List {
 }
 
 impl List {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        refusals::needs(Role::Reader, self.asset.as_deref());
+    pub(super) async fn run(mut self) -> Result<(), Failure> {
+        self.connection.needs(Role::Reader, self.asset.as_deref());
 
         let client = self.connection.connect(TIMEOUT).await?;
-        let zone = self.zone.or_of_cluster(&client).await?;
+        let client = self.zone.apply(client);
+        let zone = client.zone().await?;
         let calendar = Calendar::new(EpochClock::fetch(&client).await?, zone);
         let all = ppas::of(&client, self.asset.as_deref()).await?;
         if all.is_empty()
@@ -109,7 +110,7 @@ impl List {
     }
 
     /// The requests that the reader has signed or is asked to sign.
-    async fn requests(&self, client: &Client, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
+    async fn requests(&self, client: &Session, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
         let mut requests = waiting::read_all(client, ppas).await?;
         requests.retain(|waiting| match (&waiting.request.kind, &self.asset) {
             (Kind::Add(new), Some(asset)) => new.roles.contains(asset),

@@ -5,8 +5,7 @@ use std::time::Duration;
 use causes::Failure;
 use clap::Args;
 use ledger::Role;
-use ppa::session::Session;
-use session::refusals;
+use ppa::editor::Editor;
 
 use crate::cli::support::client::Connection;
 use crate::cli::support::zone::ZoneOption;
@@ -32,10 +31,14 @@ pub(in crate::cli) struct Options {
 }
 
 impl Options {
-    pub(super) async fn open(&self) -> Result<Session<'_>, Failure> {
-        refusals::needs(Role::Operator, None);
-        let client = self.connection.connect(TIMEOUT).await?;
-        let zone = self.zone.or_of_cluster(&client).await?;
-        Session::open(client, zone, self.from.as_deref(), self.force).await
+    pub(super) async fn open(&self) -> Result<Editor<'_>, Failure> {
+        let client = self
+            .connection
+            .connect(TIMEOUT)
+            .await?
+            .needing(Role::Operator, None);
+        let client = self.zone.apply(client);
+        let zone = client.zone().await?;
+        Editor::open(client, zone, self.from.as_deref(), self.force).await
     }
 }

@@ -4,8 +4,8 @@ use causes::{Command, Failure, printed};
 use clap::Args;
 use ppa::booked::Booked;
 use ppa::conflicts::{self, Effect};
+use ppa::editor::Editor;
 use ppa::merit_order::{changed_rank, is_set, is_set_from, later_orders, ranked, span, split_pool};
-use ppa::session::Session;
 use ppa::waiting::{Kind, Request};
 use ppa::wording::names;
 use protocol::Call as _;
@@ -38,14 +38,14 @@ pub(super) struct Order {
 
 impl Order {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = self.options.open().await?;
-        let calendar = &session.calendar;
-        let given = session.date()?;
+        let editor = self.options.open().await?;
+        let calendar = &editor.calendar;
+        let given = editor.date()?;
         let seller = quoted(&self.seller);
         let first = given.unwrap_or(calendar.next());
-        session.refuse_community(&self.seller).await?;
-        session.refuse_unreadable(&self.seller)?;
-        let all = ppas::of(&session.client, Some(&self.seller)).await?;
+        editor.refuse_community(&self.seller).await?;
+        editor.refuse_unreadable(&self.seller)?;
+        let all = ppas::of(&editor.client, Some(&self.seller)).await?;
         let sales = all.iter().filter(|ppa| ppa.roles()[0] == self.seller);
         let (owned, foreign): (Vec<&Ppa>, Vec<&Ppa>) =
             sales.partition(|ppa| ppa.current.fields.asset == self.seller);
@@ -67,18 +67,18 @@ impl Order {
         };
 
         if is_set_from(&wanted, first) {
-            conflicts::resolve(&session, &ordering, &all, Effect::Nothing).await?;
+            conflicts::resolve(&editor, &ordering, &all, Effect::Nothing).await?;
             say(&format!(
                 "Nothing was changed: from {}, {effect}.",
                 calendar.show(first)
             ));
-            self.advise_backdating(&session, &wanted)?;
+            self.advise_backdating(&editor, &wanted)?;
         } else {
             let split = split_pool(&wanted, first).map(names);
             if let Some(pool) = &split
-                && session.keeps_pools().await?
+                && editor.keeps_pools().await?
             {
-                return Err(Failure::Refused(format!(
+                return Err(Failure::refused(format!(
                     "this would split the pool of {pool}, because an order gives each PPA its own place. To take a PPA out of the \
                      pool, end it and add another"
                 )));
@@ -89,25 +89,25 @@ impl Order {
             let later =
                 later.map(|epoch| format!("drop the later order of {seller}, from {}", calendar.show(epoch)));
             let pool = split.map(|pool| format!("split the pool of {pool}, which then no longer share"));
-            let rank = changed_rank(&session, &wanted, first).await?;
+            let rank = changed_rank(&editor, &wanted, first).await?;
             let harms: Vec<String> = [later, pool, rank].into_iter().flatten().collect();
             let harm = (!harms.is_empty()).then(|| format!("this would {}", harms.join(", and ")));
-            conflicts::resolve(&session, &ordering, &all, Effect::Write { harm }).await?;
+            conflicts::resolve(&editor, &ordering, &all, Effect::Write { harm }).await?;
 
             let request = Set::new(&self.seller, ids);
-            let response = session.send_dated(request, Set::valid_from).await?;
-            if !session.report_waiting(&response, given, &effect).await {
+            let response = editor.send_dated(request, Set::valid_from).await?;
+            if !editor.report_waiting(&response, given, &effect).await {
                 let order: Vec<Contract> = response.parse(Set::NAME)?;
                 let first = order
                     .first()
                     .and_then(|item| item.fields.valid_from)
                     .unwrap_or(first);
                 say(&format!("From {}, {effect}.", calendar.show(first)));
-                self.advise_backdating(&session, &wanted)?;
+                self.advise_backdating(&editor, &wanted)?;
 
                 let span = span(&wanted);
                 let changed = first.max(span.start)..span.end;
-                resealing::advise_where(&session, Booked::To(&[self.seller.as_str()]), changed).await;
+                resealing::advise_where(&editor, Booked::To(&[self.seller.as_str()]), changed).await;
             }
         }
         for ppa in foreign.into_iter().filter(|ppa| lives(ppa)) {
@@ -122,11 +122,11 @@ impl Order {
     }
 
     /// After an undated order, prints the command that gives earlier epochs the same one.
-    fn advise_backdating(&self, session: &Session<'_>, wanted: &[&Ppa]) -> Result<(), Failure> {
+    fn advise_backdating(&self, editor: &Editor<'_>, wanted: &[&Ppa]) -> Result<(), Failure> {
         let span = span(wanted);
-        if session.date()?.is_some()
+        if editor.date()?.is_some()
             || span.is_empty()
-            || span.start >= session.calendar.next()
+            || span.start >= editor.calendar.next()
             || is_set_from(wanted, span.start)
             || split_pool(wanted, span.start).is_some()
         {
@@ -139,7 +139,7 @@ impl Order {
         let listed = if is_set(rest, span.start) { named } else { wanted };
         let ids: Vec<&str> = listed.iter().map(|ppa| ppa.id()).collect();
         say("Earlier epochs keep their order. To correct them too:");
-        say(&command(session, &self.seller, &ids, span.start, false));
+        say(&command(editor, &self.seller, &ids, span.start, false));
         Ok(())
     }
 
@@ -151,7 +151,7 @@ impl Order {
             let Some(place) = place_in(&rest) else {
                 let id = quoted(id);
                 let seller = quoted(&self.seller);
-                return Err(Failure::Refused(match (place_in(&wanted), place_in(foreign)) {
+                return Err(Failure::refused(match (place_in(&wanted), place_in(foreign)) {
                     (Some(_), _) => format!("{id} is named twice"),
                     (_, Some(_)) => format!("{seller} can't move {id}, because its buyer owns it"),
                     _ => format!("{seller} sells under no PPA {id}; see `{}`", printed("ppa list")),
@@ -165,14 +165,14 @@ impl Order {
 }
 
 /// The indented command that sets an order from an epoch on.
-pub(super) fn command(session: &Session<'_>, seller: &str, ids: &[&str], from: u64, force: bool) -> String {
+pub(super) fn command(editor: &Editor<'_>, seller: &str, ids: &[&str], from: u64, force: bool) -> String {
     let mut order = Command::new("ppa order")
         .operands(&[&[seller], ids].concat())
-        .option("from", session.calendar.argument(from));
+        .option("from", editor.calendar.argument(from));
     if force {
         order = order.flag("force");
     }
-    if !session.operates(seller) {
+    if !editor.operates(seller) {
         order = order.option("key", "FILE");
     }
 

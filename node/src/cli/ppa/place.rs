@@ -1,9 +1,9 @@
 //! Tells which PPAs are served before a new one, and how to change that.
 
 use causes::{Command, printed};
+use ppa::editor::Editor;
 use ppa::merit_order::{later_orders, ranked, split_pool};
 use ppa::pool::{self, Sharing};
-use ppa::session::Session;
 use ppa::wording::{how_to_replace, listed, names};
 use protocol::response::books::ppa::Ppa;
 use terminal::text::say;
@@ -12,7 +12,7 @@ use super::order;
 use crate::cli::printed_commands::quoted;
 
 /// `all` are the PPAs of its seller and its buyer, each once.
-pub(super) fn advise(session: &Session<'_>, new: &Ppa, all: &[Ppa]) {
+pub(super) fn advise(editor: &Editor<'_>, new: &Ppa, all: &[Ppa]) {
     if is_firm(new) {
         return;
     }
@@ -35,7 +35,7 @@ pub(super) fn advise(session: &Session<'_>, new: &Ppa, all: &[Ppa]) {
 
     // Only a pool's newcomer passes older PPAs.
     if Sharing::of(new).is_some() && !behind.is_empty() {
-        advise_passing(session, new, &behind);
+        advise_passing(editor, new, &behind);
     }
     if ahead.is_empty() {
         return;
@@ -56,13 +56,13 @@ pub(super) fn advise(session: &Session<'_>, new: &Ppa, all: &[Ppa]) {
         ));
     }
 
-    let is_advised = predecessor(new, all).is_some_and(|old| advise_old_place(session, new, old, all));
+    let is_advised = predecessor(new, all).is_some_and(|old| advise_old_place(editor, new, old, all));
     if !is_advised {
-        advise_first_place(session, new, ahead);
+        advise_first_place(editor, new, ahead);
     }
 }
 
-fn advise_passing(session: &Session<'_>, new: &Ppa, behind: &[&Ppa]) {
+fn advise_passing(editor: &Editor<'_>, new: &Ppa, behind: &[&Ppa]) {
     say(&format!(
         "{} is served before {}, which may therefore get less.",
         quoted(new.id()),
@@ -71,7 +71,7 @@ fn advise_passing(session: &Session<'_>, new: &Ppa, behind: &[&Ppa]) {
 
     let has_notice = |ppa: &&Ppa| ppa.current.offer.as_ref().is_some_and(|offer| offer.notice > 0);
     let protected = Vec::from_iter(behind.iter().copied().filter(has_notice));
-    if session.has_roles() && new.is_proposal() && !protected.is_empty() {
+    if editor.has_roles() && new.is_proposal() && !protected.is_empty() {
         say(&format!(
             "To begin within the notice of {}, it also needs the approval of their parties.",
             listed(&protected)
@@ -79,7 +79,7 @@ fn advise_passing(session: &Session<'_>, new: &Ppa, behind: &[&Ppa]) {
     }
 }
 
-fn advise_first_place(session: &Session<'_>, new: &Ppa, ahead: Vec<&Ppa>) {
+fn advise_first_place(editor: &Editor<'_>, new: &Ppa, ahead: Vec<&Ppa>) {
     let [seller, _] = new.roles();
     let start = new.lifetime().start;
     let (firm, others): (Vec<&Ppa>, Vec<&Ppa>) = ahead.into_iter().partition(|ppa| is_firm(ppa));
@@ -92,7 +92,7 @@ fn advise_first_place(session: &Session<'_>, new: &Ppa, ahead: Vec<&Ppa>) {
         } else {
             say("If the seller should serve it first instead:");
         }
-        say(&order::command(session, seller, &[new.id()], start, false));
+        say(&order::command(editor, seller, &[new.id()], start, false));
     }
     if !foreign.is_empty() {
         say(&format!(
@@ -100,7 +100,7 @@ fn advise_first_place(session: &Session<'_>, new: &Ppa, ahead: Vec<&Ppa>) {
              it again from then under a new id.",
             listed(&foreign),
             Command::new("ppa end ID")
-                .option("from", session.calendar.argument(start))
+                .option("from", editor.calendar.argument(start))
                 .printed()
         ));
     }
@@ -113,7 +113,7 @@ fn advise_first_place(session: &Session<'_>, new: &Ppa, ahead: Vec<&Ppa>) {
 }
 
 /// Tells how to give it the place of the PPA that it replaces or renews. Returns false if it has that place.
-fn advise_old_place(session: &Session<'_>, new: &Ppa, old: &Ppa, all: &[Ppa]) -> bool {
+fn advise_old_place(editor: &Editor<'_>, new: &Ppa, old: &Ppa, all: &[Ppa]) -> bool {
     let [seller, _] = new.roles();
     let start = new.lifetime().start;
     let rank = |ppa: &Ppa| (ppa.priority_in(start), ppa.current.age);
@@ -156,7 +156,7 @@ fn advise_old_place(session: &Session<'_>, new: &Ppa, old: &Ppa, all: &[Ppa]) ->
         } else {
             say("To give it that place:");
         }
-        say(&order::command(session, seller, &ids, start, force));
+        say(&order::command(editor, seller, &ids, start, force));
     }
     for rival in left {
         say(&format!(

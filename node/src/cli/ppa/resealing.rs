@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use ppa::booked::Booked;
-use ppa::session::Session;
+use ppa::editor::Editor;
 use proofs::bill::MOST_EPOCHS;
 use proofs::epoch_text;
 use protocol::response::books::contract::ContractFields;
@@ -11,51 +11,51 @@ use session::seal_right;
 use terminal::text::say;
 
 /// Advises on a PPA whose terms have changed in these epochs. Returns whether that may change a bill.
-pub(super) async fn advise(session: &Session<'_>, ppa: &ContractFields, changed: Range<u64>) -> bool {
+pub(super) async fn advise(editor: &Editor<'_>, ppa: &ContractFields, changed: Range<u64>) -> bool {
     if ppa.delivery != "firm" {
         let sides = [ppa.asset.as_str(), ppa.partner.as_str()];
-        return advise_where(session, Booked::To(&sides), changed).await;
+        return advise_where(editor, Booked::To(&sides), changed).await;
     }
 
     // A firm PPA delivers without values. Of a long range, such as that of a contract since 1970, only booked
     // epochs count.
-    let ended = ended(session, &changed);
+    let ended = ended(editor, &changed);
     if ended.is_empty() || ended.end - ended.start > MOST_EPOCHS {
-        return advise_where(session, Booked::Anywhere, changed).await;
+        return advise_where(editor, Booked::Anywhere, changed).await;
     }
-    report(session, &[ended]).await;
+    report(editor, &[ended]).await;
     true
 }
 
 /// Advises on those of the changed epochs that have ended and are booked. Returns whether there are any.
-pub(super) async fn advise_where(session: &Session<'_>, booked: Booked<'_>, changed: Range<u64>) -> bool {
-    let ended = ended(session, &changed);
+pub(super) async fn advise_where(editor: &Editor<'_>, booked: Booked<'_>, changed: Range<u64>) -> bool {
+    let ended = ended(editor, &changed);
     if ended.is_empty() {
         return false;
     }
 
-    match booked.periods(&session.client, ended.clone()).await {
+    match booked.periods(&editor.client, ended.clone()).await {
         Ok(periods) if periods.is_empty() => return false,
-        Ok(periods) => report(session, &periods).await,
+        Ok(periods) => report(editor, &periods).await,
         // The write has succeeded, so a failed read must not fail the command.
-        Err(_) => report(session, &[ended]).await,
+        Err(_) => report(editor, &[ended]).await,
     }
     true
 }
 
-fn ended(session: &Session<'_>, epochs: &Range<u64>) -> Range<u64> {
-    epochs.start..epochs.end.min(session.calendar.current())
+fn ended(editor: &Editor<'_>, epochs: &Range<u64>) -> Range<u64> {
+    epochs.start..epochs.end.min(editor.calendar.current())
 }
 
-async fn report(session: &Session<'_>, periods: &[Range<u64>]) {
-    if session.rights.seals_itself {
+async fn report(editor: &Editor<'_>, periods: &[Range<u64>]) {
+    if editor.rights.seals_itself {
         return say(
             "This reaches epochs that have ended. Their bills are final once the nodes have sealed them.",
         );
     }
 
-    let epoch_ms = session.calendar.epoch_ms();
-    if !seal_right::may_seal(&session.client).await {
+    let epoch_ms = editor.calendar.epoch_ms();
+    if !seal_right::may_seal(&editor.client).await {
         say(&format!(
             "This reaches epochs that have ended. Once their values are booked, ask {} to seal them for final bills:",
             seal_right::SEALING_PARTY

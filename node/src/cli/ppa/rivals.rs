@@ -1,6 +1,6 @@
 //! Warns that a waiting change shows its price to the third parties who must approve it.
 
-use ppa::session::Session;
+use ppa::editor::Editor;
 use ppa::wording::names;
 use protocol::response::books::ppa::Ppa;
 use protocol::response::books::write::Pending;
@@ -11,7 +11,7 @@ use terminal::text::say;
 /// The time that the suggested date leaves the other side for its approval.
 const WEEK_MS: u64 = 7 * 86_400_000;
 
-pub(super) async fn warn(session: &Session<'_>, ppa: &Ppa, waiting: &Pending, price: i64) {
+pub(super) async fn warn(editor: &Editor<'_>, ppa: &Ppa, waiting: &Pending, price: i64) {
     let parties = waiting.missing.parties.iter().map(String::as_str);
     let rivals: Vec<&str> = parties.filter(|party| !ppa.roles().contains(party)).collect();
     if rivals.is_empty() {
@@ -23,7 +23,7 @@ pub(super) async fn warn(session: &Session<'_>, ppa: &Ppa, waiting: &Pending, pr
         names(rivals.iter().copied()),
         cents(price)
     ));
-    let Some(notice) = longest_notice(session, &rivals).await else {
+    let Some(notice) = longest_notice(editor, &rivals).await else {
         return say(
             "To avoid that, withdraw it, and give a --from after the notice of their PPAs. Ask the other side how long that is.",
         );
@@ -31,7 +31,7 @@ pub(super) async fn warn(session: &Session<'_>, ppa: &Ppa, waiting: &Pending, pr
 
     // A notice counts from the present, so the rivals are asked again if the request is still waiting close
     // to its date.
-    let calendar = &session.calendar;
+    let calendar = &editor.calendar;
     let deadline = calendar.next() + WEEK_MS / calendar.epoch_ms();
     let from = deadline.saturating_add(notice);
     if from >= ppa.lifetime().end {
@@ -45,8 +45,8 @@ pub(super) async fn warn(session: &Session<'_>, ppa: &Ppa, waiting: &Pending, pr
 }
 
 /// `None` if one of them has no PPA that this key may read.
-async fn longest_notice(session: &Session<'_>, rivals: &[&str]) -> Option<u64> {
-    let future = session.calendar.next()..u64::MAX;
+async fn longest_notice(editor: &Editor<'_>, rivals: &[&str]) -> Option<u64> {
+    let future = editor.calendar.next()..u64::MAX;
     let notice = |ppa: &Ppa| match &ppa.current.offer {
         Some(offer) if ppa.overlaps(&future) => offer.notice,
         _ => 0,
@@ -54,7 +54,7 @@ async fn longest_notice(session: &Session<'_>, rivals: &[&str]) -> Option<u64> {
 
     let mut longest = 0;
     for rival in rivals {
-        let theirs = ppas::of(&session.client, Some(rival)).await.ok()?;
+        let theirs = ppas::of(&editor.client, Some(rival)).await.ok()?;
         longest = theirs.iter().map(notice).max()?.max(longest);
     }
     Some(longest)

@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use ::causes::Command;
 use clap::CommandFactory as _;
 pub(super) use formatting::shell_word as quoted;
+use reporter::Reporter;
 
 pub(super) use self::connection::{remember_cluster, remember_connection};
 pub(super) use self::help::with_program_path;
@@ -31,6 +32,11 @@ pub(super) fn as_called(command: &Command) -> String {
         return command.to_string();
     }
     connection::remembered().complete(command).line(&program::PATH)
+}
+
+/// Shows a library's progress, waits and notes.
+pub(super) fn reporter() -> Reporter {
+    terminal::events::printer(as_called)
 }
 
 /// No command is completed while this exists. It is for messages that go to a log or a report, whose readers

@@ -130,7 +130,7 @@ impl Recover {
         let survey = Survey::take(&self, &cluster, &genesis).await?;
         // Test readiness, because a node that has just started names its last leader even without a majority.
         if let Some((node, _)) = survey.running.iter().find(|(_, status)| status.is_ready()) {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "the cluster is working, or was a few seconds ago: node {node} runs and knows a leader. To replace a lost node, use \
                  `{}`. To recover from a lost majority or go back to an earlier state, stop all nodes first",
                 printed("member")
@@ -309,7 +309,7 @@ impl Recover {
         let accepted = Accepted::from_iter(&self.accept);
         let open = accepted.open(found);
         if !open.is_empty() {
-            return Err(causes::stop(consequence, &open));
+            return Err(Failure::stopped(consequence, &open));
         }
 
         // The remedies are repeated too, because revived keys must be revoked after the recovery.
@@ -382,7 +382,7 @@ impl Recover {
             Some(path) if is_another => Err(at(path)(
                 "it asks for another recovery than this one; run the command that wrote it, on the same data and with the same admin.key",
             )),
-            Some(path) if missing > 0 => Err(Failure::Refused(format!(
+            Some(path) if missing > 0 => Err(Failure::refused(format!(
                 "{}: {missing} more admin(s) must sign it with `{recover}`; nothing was changed. {}",
                 path.display(),
                 needed_keys(source),
@@ -437,7 +437,7 @@ impl Recover {
             return Ok(());
         }
         if !io::stdin().is_terminal() {
-            return Err(Failure::Usage(
+            return Err(Failure::usage(
                 "nothing was changed; to go ahead, run the same command with --yes".to_owned(),
             ));
         }
@@ -446,7 +446,7 @@ impl Recover {
         if io::stdin().read_line(&mut answer).is_ok() && answer.trim().eq_ignore_ascii_case("yes") {
             Ok(())
         } else {
-            Err(Failure::Refused("nothing was changed".to_owned()))
+            Err(Failure::refused("nothing was changed".to_owned()))
         }
     }
 
@@ -519,7 +519,7 @@ fn salt(signed: Option<&Request>) -> Result<Digest, Failure> {
         return Ok(request.recovery.salt);
     }
     let mut salt = Digest::ZERO;
-    os_entropy(&mut salt.0).map_err(|error| Failure::Broken(error.to_string()))?;
+    os_entropy(&mut salt.0).map_err(|error| Failure::broken(error.to_string()))?;
     Ok(salt)
 }
 

@@ -23,6 +23,7 @@ use server::cluster::recovery::group_id;
 
 use super::Recover;
 use super::wording::{self, Wording};
+use crate::cli::support::client::keyless;
 
 /// How long a call is retried.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -57,7 +58,7 @@ impl<'a> Survey<'a> {
             .filter_map(|node| Some(cluster.node(*node)?.api.clone()));
         let apis = Vec::from_iter(apis.filter(|api| callable.contains(api)));
         let positions = 0..apis.len();
-        for (node, body) in dial_out::ask(&Client::new(apis, TIMEOUT), positions).await {
+        for (node, body) in dial_out::ask(&keyless(Client::new(apis, TIMEOUT)), positions).await {
             if let Some(status) = body.and_then(|body| Status::deserialize(&body).ok()) {
                 running.entry(node).or_insert(status);
             }

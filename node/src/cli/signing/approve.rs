@@ -5,12 +5,12 @@ use ::causes::{Accepted, Cause as _, Failure, printed};
 use admin::grants::{KeptGrant, Revocation};
 use admin::signing::BACKUP_WARNING;
 use clap::Args;
-use gridseal_client::Client;
 use ledger::{Action, Digest, Role};
 use protocol::request;
 use protocol::response::books::write::{Pending, Written};
 use server::api::{details, summary, summary_epochs};
-use session::{pending, refusals};
+use session::Session;
+use session::pending;
 use terminal::{causes, text};
 
 use super::context::Calendar;
@@ -46,8 +46,8 @@ pub(in crate::cli) struct Approve {
 }
 
 impl Approve {
-    pub(in crate::cli) async fn run(self) -> Result<(), Failure> {
-        refusals::needs(Role::Operator, None);
+    pub(in crate::cli) async fn run(mut self) -> Result<(), Failure> {
+        self.connection.connection.needs(Role::Operator, None);
 
         self.approve().await.map_err(text::printable_failure)
     }
@@ -99,12 +99,12 @@ impl Approve {
         Ok(())
     }
 
-    async fn show_action(&self, client: &Client, digest: Digest) -> Result<Action, Failure> {
+    async fn show_action(&self, client: &Session, digest: Digest) -> Result<Action, Failure> {
         let waiting = client
             .fetch(0, &request::access::Pending::new().digest(digest))
             .await?;
         let Some(item) = waiting.actions.first() else {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "no action {} is pending for this key: it has taken effect, expired or was withdrawn; `{pending}` lists what waits",
                 self.what,
                 pending = printed("pending")
@@ -139,10 +139,10 @@ impl Approve {
         Ok(action)
     }
 
-    async fn show_proposal(&self, client: &Client) -> Result<Action, Failure> {
+    async fn show_proposal(&self, client: &Session) -> Result<Action, Failure> {
         let shown = client.fetch(0, &request::contract::Get::new(&self.what)).await?;
         let refused = |why: &str| {
-            Err(Failure::Refused(format!(
+            Err(Failure::refused(format!(
                 "contract `{}` {why}; nothing was signed",
                 self.what
             )))

@@ -6,12 +6,12 @@
 use std::collections::BTreeSet;
 
 use causes::{Failure, complete};
-use gridseal_client::Client;
 use proofs::epoch_text;
 use protocol::request;
 use protocol::response::books::contract::Offer;
 use protocol::response::node::pending::{PendingValues, WaitingAction};
 use server::api::quoted_id;
+use session::Session;
 use terminal::thousands;
 
 /// Turns a cluster's epochs into dates.
@@ -21,7 +21,7 @@ pub(super) struct Calendar {
 }
 
 impl Calendar {
-    pub(super) async fn of(client: &Client) -> Result<Calendar, Failure> {
+    pub(super) async fn of(client: &Session) -> Result<Calendar, Failure> {
         let genesis = client.fetch(0, &request::cluster::Genesis::new()).await?;
         Ok(Calendar {
             epoch_ms: genesis.epoch_ms,

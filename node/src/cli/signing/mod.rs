@@ -11,7 +11,7 @@ use std::time::Duration;
 use admin::reachability;
 use causes::Failure;
 use clap::Args;
-use gridseal_client::Client;
+use session::Session;
 use session::refusals;
 use terminal::outln;
 
@@ -36,11 +36,11 @@ struct Connection {
 }
 
 impl Connection {
-    async fn open(&self, needs_key: bool) -> Result<Client, Failure> {
+    async fn open(&self, needs_key: bool) -> Result<Session, Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         let client = self.credentials.client(nodes.clone(), TIMEOUT)?;
         if needs_key && client.signer().is_none() {
-            return Err(Failure::Usage(refusals::NEEDS_KEY.to_owned()));
+            return Err(Failure::usage(refusals::NEEDS_KEY.to_owned()));
         }
         reachability::check_listening(&nodes).await?;
         Ok(client)

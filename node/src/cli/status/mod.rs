@@ -13,7 +13,7 @@ use admin::status::report::{Report, statuses};
 use admin::status::targets::{Targets, nodes_beyond};
 use admin::status::{links, tls_rollout};
 use admin::{cluster_file, reachability};
-use causes::{Failure, complete, printed};
+use causes::{Failure, Kind, complete, printed};
 use clap::Args;
 use gridseal_client::Client;
 use gridseal_client::address::is_dial_out;
@@ -27,6 +27,8 @@ use terminal::{outln, text};
 
 use super::printed_commands::Plain;
 use super::support::client;
+use crate::cli::printed_commands::reporter;
+use crate::cli::support::client::keyless;
 
 /// How long a call is retried.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -70,7 +72,7 @@ pub(super) struct Status {
 impl Status {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let poll = Poll::new(RECHECK, Duration::from_secs(self.timeout.into()));
-        let notice = WaitNotice::new();
+        let notice = WaitNotice::new(&reporter());
         let mut findings = self.check().await?;
         while self.wait
             && let Err(failure) = findings.verdict()
@@ -93,7 +95,9 @@ impl Status {
         // If no node listens, this says how to start the cluster, as every other command does.
         if findings.reports.iter().all(|report| report.status.is_err()) {
             let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
-            if let Err(failure @ Failure::Unavailable(_)) = reachability::check_listening(&nodes).await {
+            if let Err(failure) = reachability::check_listening(&nodes).await
+                && failure.kind == Kind::Unavailable
+            {
                 return Err(failure);
             }
         }
@@ -119,7 +123,8 @@ impl Status {
         let cluster = cluster_file::for_calls(self.cluster.as_deref())?;
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
         if cluster.is_shipped()
-            && let Some((ids, addresses)) = nodes_beyond(&Client::new(callable.clone(), TIMEOUT), &ids).await
+            && let Some((ids, addresses)) =
+                nodes_beyond(&keyless(Client::new(callable.clone(), TIMEOUT)), &ids).await
         {
             return Ok(Targets::callable(ids, addresses));
         }
@@ -328,11 +333,11 @@ mod tests {
         assert_eq!(row(&calm[1], &Causes::default()).len(), 15);
         assert_eq!(
             verdict(&calm, &[]),
-            Err(Failure::Unavailable("b:2: refused".to_owned()))
+            Err(Failure::unavailable("b:2: refused".to_owned()))
         );
         assert!(matches!(
             verdict(&reports(json!(["diverged"])), &[]),
-            Err(Failure::Refused(_))
+            Err(Failure::refused(_))
         ));
         assert_eq!(verdict(&calm[..1], &[]), Ok(()));
     }

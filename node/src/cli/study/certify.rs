@@ -15,12 +15,12 @@ use certifier::results::CERTIFICATES;
 use certifier::run::certify;
 use clap::Args;
 use config::identity;
-use gridseal_client::Client;
 use jiff::civil::Date;
 use ledger::Role;
 use ledger::state::rules_version::NEWEST;
 use protocol::request::cluster;
-use session::{refusals, rules};
+use session::Session;
+use session::rules;
 use study::{Certification, Study};
 use terminal::{outln, thousands};
 
@@ -63,12 +63,11 @@ impl Certify {
             .groups()
             .first()
             .and_then(|group| group.id().rsplit_once(' '));
-        refusals::needs(
-            Role::Operator,
-            name.map(|(name, _)| format!("{name} *")).as_deref(),
-        );
+        let scope = name.map(|(name, _)| format!("{name} *"));
+        let mut credentials = self.credentials.clone();
+        credentials.needs(Role::Operator, scope.as_deref());
 
-        let (client, in_force) = connect(cluster, &self.credentials).await?;
+        let (client, in_force) = connect(cluster, &credentials).await?;
         if in_force == RULES {
             plan = Certification::new(study, epochs.clone(), RULES)?;
         }
@@ -129,7 +128,7 @@ fn describe_period(study: &Study, epochs: &Range<u64>) -> String {
 
 /// Connects to the cluster that a file or an address names, and returns its rules version. Fails if that is
 /// too old.
-async fn connect(named: &str, credentials: &client::Credentials) -> Result<(Client, u32), Failure> {
+async fn connect(named: &str, credentials: &client::Credentials) -> Result<(Session, u32), Failure> {
     let file = Path::new(named);
     let nodes = if named.contains(':') && !file.exists() {
         client::addresses(&[named.to_owned()], None)
@@ -140,7 +139,7 @@ async fn connect(named: &str, credentials: &client::Credentials) -> Result<(Clie
     let status = client.fetch(0, &cluster::Status::new()).await?;
     let in_force = status.rules_in_force();
     if in_force < RULES {
-        return Err(Failure::Refused(format!(
+        return Err(Failure::refused(format!(
             "this cluster uses rules {in_force}, which don't support shared energy.{}",
             rules::hint(&status.rules)
         )));

@@ -8,13 +8,14 @@ use std::time::Duration;
 use ::causes::Failure;
 use clap::Args;
 use proofs::table;
+use reporter::Progress;
 use study::indicators::sum;
 use study::{Assessment, Study};
-use terminal::progress::Progress;
 use terminal::{causes, outln, text};
 use tokio::time::Instant;
 
 use super::support;
+use crate::cli::printed_commands::reporter;
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
 ///
@@ -92,7 +93,7 @@ fn simulate(file: &Path, supplied: &study::Supplied) -> Result<Study, study::Err
             Some(progress) => progress.add(1),
             None if done < total && start.elapsed() > QUIET => {
                 progress
-                    .insert(Progress::new("variants", total as u64))
+                    .insert(reporter().progress("variants", total as u64))
                     .add(done as u64);
             }
             None => {}
@@ -105,7 +106,7 @@ fn simulate(file: &Path, supplied: &study::Supplied) -> Result<Study, study::Err
 
 fn compare(file: &Path, out: &Path, supplied: &study::Supplied) -> Result<Study, Failure> {
     let study = simulate(file, supplied).map_err(|error| match error {
-        study::Error::Causes(open) => causes::stop("nothing was written", &open),
+        study::Error::Causes(open) => Failure::stopped("nothing was written", &open),
         error => error.into(),
     })?;
     let assessment = study.assess()?;
@@ -181,7 +182,7 @@ fn compared(study: &Study, assessment: &Assessment) -> String {
 
 /// Writes the example's files, and fails if one of them exists.
 fn example(folder: &Path) -> Result<(), Failure> {
-    let failed = |path: &Path, error: &std::io::Error| Failure::Usage(format!("{}: {error}", path.display()));
+    let failed = |path: &Path, error: &std::io::Error| Failure::usage(format!("{}: {error}", path.display()));
     let (files, what) = if folder.file_name().is_some_and(|name| name == "island") {
         (study::ISLAND_EXAMPLE, "a village of eight houses without a grid")
     } else {
@@ -189,7 +190,7 @@ fn example(folder: &Path) -> Result<(), Failure> {
     };
     let paths = files.map(|(name, _)| folder.join(name));
     if let Some(there) = paths.iter().find(|path| path.exists()) {
-        return Err(Failure::Usage(format!(
+        return Err(Failure::usage(format!(
             "{} already exists and was not changed: name another folder",
             there.display()
         )));

@@ -7,8 +7,10 @@ use admin::{cluster_file, reachability};
 use causes::Failure;
 use clap::Args;
 use gridseal_client::Client;
+use session::Session;
 
 use super::client;
+use super::client::keyless;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
@@ -64,9 +66,9 @@ impl AdminOptions {
     }
 
     /// Creates a client, unless all nodes refuse connections.
-    pub(in crate::cli) async fn client(&self, timeout: Duration) -> Result<Client, Failure> {
+    pub(in crate::cli) async fn client(&self, timeout: Duration) -> Result<Session, Failure> {
         let nodes = self.nodes()?;
         reachability::check_listening(&nodes).await?;
-        Ok(Client::new(nodes, timeout))
+        Ok(keyless(Client::new(nodes, timeout)))
     }
 }

@@ -11,10 +11,13 @@ use causes::Failure;
 use clap::Args;
 use config::{identity, split_scheme};
 use gridseal_client::{Client, simulated_nodes};
+use ledger::Role;
 use serde::Serialize;
-use session::refusals;
+use session::Session;
 use session::wait_notice::with_notices;
 use terminal::output;
+
+use crate::cli::printed_commands::reporter;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Clone, Args)]
@@ -30,15 +33,20 @@ pub(in crate::cli) struct Connection {
 }
 
 impl Connection {
+    /// [`Credentials::needs`].
+    pub(in crate::cli) fn needs(&mut self, role: Role, scope: Option<&str>) {
+        self.credentials.needs(role, scope);
+    }
+
     /// A client of the nodes, whether or not they can be reached.
-    pub(in crate::cli) fn client(&self, timeout: Duration) -> Result<Client, Failure> {
+    pub(in crate::cli) fn client(&self, timeout: Duration) -> Result<Session, Failure> {
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
         self.credentials.client(nodes, timeout)
     }
 
     /// A client of the nodes, unless all of them refuse connections. `timeout` bounds the attempts of each
     /// call, and a slow call says what it waits for.
-    pub(in crate::cli) async fn connect(&self, timeout: Duration) -> Result<Client, Failure> {
+    pub(in crate::cli) async fn connect(&self, timeout: Duration) -> Result<Session, Failure> {
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
         check_listening(&nodes).await?;
         self.credentials.client(nodes, timeout).map(with_notices)
@@ -58,6 +66,14 @@ pub(in crate::cli) struct Credentials {
     /// there is one.
     #[arg(long, value_name = "FILE")]
     pub(in crate::cli) genesis: Option<PathBuf>,
+    /// The role that the command needs, and its scope if that is known.
+    #[arg(skip)]
+    need: Option<(Role, Option<String>)>,
+}
+
+/// A session for calls that don't use the user's key.
+pub(in crate::cli) fn keyless(client: Client) -> Session {
+    Session::new(client, reporter())
 }
 
 fn variable(name: &str) -> Option<OsString> {
@@ -65,6 +81,11 @@ fn variable(name: &str) -> Option<OsString> {
 }
 
 impl Credentials {
+    /// Declares what the command's sessions [need](Session::needing).
+    pub(in crate::cli) fn needs(&mut self, role: Role, scope: Option<&str>) {
+        self.need = Some((role, scope.map(str::to_owned)));
+    }
+
     /// The key file of the command line, else that of the environment, unless the command line has a token.
     pub(in crate::cli) fn key_path(&self) -> Option<PathBuf> {
         let inherited = || variable("GRIDSEAL_KEY").filter(|_| self.token.is_none());
@@ -79,14 +100,17 @@ impl Credentials {
 
     /// A client of these nodes with the key or the token, if there is one. Options win over the environment,
     /// and a key over a token.
-    pub(in crate::cli) fn client(&self, nodes: Vec<String>, timeout: Duration) -> Result<Client, Failure> {
+    pub(in crate::cli) fn client(&self, nodes: Vec<String>, timeout: Duration) -> Result<Session, Failure> {
         if self.key_path().is_some() || self.token().is_some() {
             plain_text::check_token(&nodes)?;
         }
 
         let client = self.identify(Client::new(nodes, timeout))?;
-        refusals::reword_for(client.signer());
-        Ok(client)
+        let session = Session::of_user(client, reporter());
+        Ok(match &self.need {
+            Some((role, scope)) => session.needing(*role, scope.as_deref()),
+            None => session,
+        })
     }
 
     fn identify(&self, client: Client) -> Result<Client, Failure> {
@@ -127,7 +151,7 @@ pub(in crate::cli) fn addresses(
         let cluster = cluster_file::for_calls(cluster)?;
         let apis = dial_out::callable_apis(&cluster);
         if apis.is_empty() {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "{}: every node only dials out, so it can be called only on its own host",
                 cluster.source
             )));
@@ -138,7 +162,7 @@ pub(in crate::cli) fn addresses(
         let address = url.strip_prefix("http://").unwrap_or(url).trim_end_matches('/');
         let (_, authority) = split_scheme(address);
         if authority.contains('/') || !authority.contains(':') {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "{url}: expected host:port, http://host:port or https://host:port"
             )));
         }
@@ -150,13 +174,13 @@ pub(in crate::cli) fn addresses(
 /// Prints JSON on standard output.
 pub(in crate::cli) fn print(value: &impl Serialize, compact: bool) -> Result<(), Failure> {
     // Converting first gives a struct's fields the same order as those of a parsed response.
-    let value = serde_json::to_value(value).map_err(|error| Failure::Broken(error.to_string()))?;
+    let value = serde_json::to_value(value).map_err(|error| Failure::broken(error.to_string()))?;
     let text = if compact {
         value.to_string()
     } else {
         format!("{value:#}")
     };
-    output::print_text(text).map_err(|error| Failure::Broken(format!("standard output: {error}")))
+    output::print_text(text).map_err(|error| Failure::broken(format!("standard output: {error}")))
 }
 
 #[cfg(test)]

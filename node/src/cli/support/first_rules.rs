@@ -7,9 +7,9 @@ use causes::{Failure, printed};
 use clap::Args;
 use config::Cluster;
 use config::identity::{self, IdentityError};
-use gridseal_client::Client;
 use ledger::Genesis;
 use ledger::state::rules_version::NEWEST;
+use session::Session;
 use session::rules::{hint, known};
 use terminal::text;
 
@@ -36,7 +36,7 @@ impl FirstRules {
         fixed_settings::found(data, cluster, self.number(), keeps_log, time_zone).map_err(|error| match error
         {
             IdentityError::Disagreement { .. } => {
-                Failure::Usage(format!("{error}. {}", alternatives(data, cluster)))
+                Failure::usage(format!("{error}. {}", alternatives(data, cluster)))
             }
             other => Failure::from(other),
         })
@@ -45,7 +45,7 @@ impl FirstRules {
     /// Refuses `--rules` if the cluster would be founded with other ones.
     pub(in crate::cli) fn check(&self, data: &Path, founded_with: u32) -> Result<(), Failure> {
         match self.rules {
-            Some(asked) if asked != founded_with => Err(Failure::Usage(format!(
+            Some(asked) if asked != founded_with => Err(Failure::usage(format!(
                 "--rules {asked}: {} exists and starts the cluster with rules {founded_with}. Omit the option, or create a new \
                  cluster with --data DIR; `{rules_adopt}` moves a running one to newer rules",
                 identity::genesis_path(data).display(),
@@ -56,7 +56,7 @@ impl FirstRules {
     }
 
     /// Warns that `--rules` had no effect, if the running cluster uses other rules.
-    pub(in crate::cli) async fn compare(&self, client: &Client) -> Result<(), Failure> {
+    pub(in crate::cli) async fn compare(&self, client: &Session) -> Result<(), Failure> {
         if let Some(asked) = self.rules {
             let known = known(client).await?;
             if known.in_force != asked {

@@ -53,7 +53,7 @@ impl Founding {
         );
         let reports = [Report::of(&cause, message).remedy(Remedy::new(restore))];
         if !self.is_accepted() {
-            return Err(causes::stop("no node was started", &reports));
+            return Err(Failure::stopped("no node was started", &reports));
         }
         causes::note_accepted(&reports);
         Ok(())

@@ -24,7 +24,7 @@ impl FoundingZone {
         }
 
         let zone = self.zone.clone().or_else(of_machine).ok_or_else(|| {
-            Failure::Usage(
+            Failure::usage(
                 "this machine's time zone has no name; give the new cluster one, as in --zone Europe/Berlin"
                     .to_owned(),
             )

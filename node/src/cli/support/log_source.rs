@@ -7,12 +7,11 @@ use admin::{cluster_file, disk_source, reachability};
 use causes::{Failure, at};
 use clap::Args;
 use config::identity;
-use gridseal_client::Client;
 use history::reader::{Claims, Reader, Visitor, check_files};
 use jiff::tz::TimeZone;
 use ledger::{Genesis, Role};
 use server::audit::NOT_KEPT;
-use session::refusals;
+use session::Session;
 use terminal::text;
 
 use super::input_limit::LimitOption;
@@ -67,7 +66,7 @@ impl Source {
 
     /// Starts a replay at the trusted genesis.
     pub(in crate::cli) fn open(&mut self) -> Result<Reader, Failure> {
-        refusals::needs(Role::Auditor, Some("*"));
+        self.credentials.needs(Role::Auditor, Some("*"));
 
         let (path, genesis) = self.prepare()?;
         if !genesis.keeps_log() {
@@ -113,7 +112,7 @@ impl Source {
         identity::genesis_path(&place.data)
     }
 
-    pub(in crate::cli) async fn connect(&self) -> Result<Client, Failure> {
+    pub(in crate::cli) async fn connect(&self) -> Result<Session, Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         reachability::check_listening(&nodes).await?;
         let client = self.credentials.client(nodes, TIMEOUT)?;
@@ -137,7 +136,11 @@ impl Source {
         visit: &mut Visitor<'_>,
     ) -> Result<Claims, Failure> {
         match &self.from {
-            Some(from) => reader.read_disk(from, visit).await,
+            Some(from) => {
+                reader
+                    .read_disk(from, &crate::cli::printed_commands::reporter(), visit)
+                    .await
+            }
             None => reader.read_nodes(&self.connect().await?, visit).await,
         }
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use admin::reachability;
 use causes::Failure;
-use gridseal_client::Client;
+use session::Session;
 use session::totals::check_quarter_hours;
 
 use super::client;
@@ -16,7 +16,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub(in crate::cli) async fn connect(
     nodes: Vec<String>,
     credentials: &client::Credentials,
-) -> Result<Client, Failure> {
+) -> Result<Session, Failure> {
     reachability::check_listening(&nodes).await?;
     let client = credentials.client(nodes, TIMEOUT)?;
     check_quarter_hours(&client).await?;

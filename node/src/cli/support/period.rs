@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use causes::Failure;
 use clap::{ArgGroup, Args};
-use gridseal_client::Client;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use proofs::bill::Period;
 use protocol::request::balancing::Bill;
+use session::Session;
 use session::epoch_clock::{EpochClock, LAST};
 use session::sealing::EpochList;
 use session::zone;
@@ -56,7 +56,7 @@ impl PeriodOptions {
     ) -> Result<(), Failure> {
         if self.zone.given().is_none() {
             let client = connection.connect(timeout).await?;
-            self.zone.default_to(zone::of_cluster(&client).await?);
+            self.zone.default_to(client.zone().await?);
         }
         if let Some(at) = self.at.take() {
             let clock = EpochClock::fetch(&connection.connect(timeout).await?).await?;
@@ -72,7 +72,7 @@ impl PeriodOptions {
         let last = EpochClock::fetch(&connection.connect(timeout).await?)
             .await?
             .last();
-        let last = last.ok_or_else(|| Failure::Refused("no epoch has ended yet".to_owned()))?;
+        let last = last.ok_or_else(|| Failure::refused("no epoch has ended yet".to_owned()))?;
         edges.into_iter().for_each(|edge| *edge = last.to_string());
         Ok(())
     }
@@ -81,7 +81,7 @@ impl PeriodOptions {
     pub(in crate::cli) fn period(&self, epoch_ms: u64) -> Result<Period, Failure> {
         let range = (self.from.as_deref(), self.to.as_deref());
         Period::parse_in(self.month.as_deref(), range, self.zone.get(), epoch_ms)
-            .map_err(|error| Failure::Usage(format!("--{error}")))
+            .map_err(|error| Failure::usage(format!("--{error}")))
     }
 
     /// The period as it would be in another zone; `None` if it needs the cluster's clock, or is malformed.
@@ -112,9 +112,9 @@ impl PeriodOptions {
 /// The epoch that `--at` names. A time means the epoch that contains it, as in `call`.
 pub(in crate::cli) fn single_epoch(at: &str, zone: &TimeZone, clock: EpochClock) -> Result<Period, Failure> {
     let at = at.trim();
-    let usage = |error| Failure::Usage(format!("--{error}"));
+    let usage = |error| Failure::usage(format!("--{error}"));
     let malformed = || {
-        Failure::Usage(format!(
+        Failure::usage(format!(
             "--at {at}: expected one epoch, as a time (2026-11-01T06:00), a number or `last`"
         ))
     };
@@ -127,7 +127,7 @@ pub(in crate::cli) fn single_epoch(at: &str, zone: &TimeZone, clock: EpochClock)
     } else if at == LAST {
         clock
             .last()
-            .ok_or_else(|| Failure::Refused("no epoch has ended yet".to_owned()))?
+            .ok_or_else(|| Failure::refused("no epoch has ended yet".to_owned()))?
     } else {
         at.parse().map_err(|_| malformed())?
     };
@@ -139,7 +139,7 @@ pub(in crate::cli) fn single_epoch(at: &str, zone: &TimeZone, clock: EpochClock)
 /// Refuses a period such as `--from 2026 --to 2027`, and warns of any other that begins before the year 2000,
 /// unless the cluster really has values in those epochs.
 pub(in crate::cli) async fn check_epoch_numbers(
-    client: &Client,
+    client: &Session,
     period: &Period,
     epoch_ms: u64,
 ) -> Result<(), Failure> {
@@ -149,14 +149,14 @@ pub(in crate::cli) async fn check_epoch_numbers(
 
 /// Like [`check_epoch_numbers`], for a command that takes only `--at`.
 pub(in crate::cli) async fn check_single_epoch(
-    client: &Client,
+    client: &Session,
     period: &Period,
     epoch_ms: u64,
 ) -> Result<(), Failure> {
     check_used(client, period, epoch_ms, "a time as --at 2026-11-01T06:00").await
 }
 
-async fn check_used(client: &Client, period: &Period, epoch_ms: u64, advice: &str) -> Result<(), Failure> {
+async fn check_used(client: &Session, period: &Period, epoch_ms: u64, advice: &str) -> Result<(), Failure> {
     let first = period.first.get();
     if first.saturating_mul(epoch_ms) >= YEAR_2000_MS {
         return Ok(());
@@ -172,7 +172,7 @@ async fn check_used(client: &Client, period: &Period, epoch_ms: u64, advice: &st
             clock.show(first)
         );
         if YEARS.contains(&first) {
-            return Err(Failure::Usage(message));
+            return Err(Failure::usage(message));
         }
         text::note(&format!("warning: {message}"));
     }
@@ -214,7 +214,7 @@ mod tests {
             "2025-03-30T02:30",
         ] {
             assert!(
-                matches!(epochs(at), Err(Failure::Usage(why)) if why.starts_with("--at")),
+                matches!(epochs(at), Err(Failure { kind: causes::Kind::Usage, message, .. }) if message.starts_with("--at")),
                 "{at}"
             );
         }

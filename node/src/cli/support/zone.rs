@@ -2,9 +2,9 @@
 
 use causes::Failure;
 use clap::Args;
-use gridseal_client::Client;
 use jiff::tz::TimeZone;
-use session::zone::{of_cluster, parse};
+use session::Session;
+use session::zone::parse;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
@@ -21,12 +21,9 @@ impl ZoneOption {
         self.zone.as_ref()
     }
 
-    /// The given zone, or else the cluster's.
-    pub(in crate::cli) async fn or_of_cluster(&self, client: &Client) -> Result<TimeZone, Failure> {
-        match &self.zone {
-            Some(zone) => Ok(zone.clone()),
-            None => of_cluster(client).await,
-        }
+    /// The session with the given zone, if there is one.
+    pub(in crate::cli) fn apply(&self, session: Session) -> Session {
+        session.with_zone(self.zone.clone())
     }
 
     /// Takes this zone, unless one is given.
@@ -43,7 +40,7 @@ impl ZoneOption {
     /// The name that a proof gets. Released verifiers know only IANA zones.
     pub(in crate::cli) fn name_for_proof(&self) -> Result<&str, Failure> {
         self.get().iana_name().ok_or_else(|| {
-            Failure::Usage(
+            Failure::usage(
                 "--zone: a bill's proof can't have this offset; expected a zone such as Asia/Kolkata, or whole hours such as UTC+1"
                     .to_owned(),
             )

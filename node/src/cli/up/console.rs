@@ -21,7 +21,7 @@ pub(super) struct Console {
 
 impl Console {
     pub(super) fn new() -> Result<Console, Failure> {
-        let broken = |error| Failure::Broken(format!("can't start a thread for the output: {error}"));
+        let broken = |error| Failure::broken(format!("can't start a thread for the output: {error}"));
         Ok(Console {
             out: LogQueue::start(io::stdout()).map_err(broken)?,
             error: LogQueue::start(io::stderr()).map_err(broken)?,

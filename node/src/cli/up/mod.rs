@@ -24,7 +24,7 @@ use gridseal_client::Client;
 use host::log_filter;
 use local_cluster::{Children, FaultController, NodeSpec, readiness, recipes};
 use session::poll::Poll;
-use session::wait_notice::WaitNotice;
+use session::wait_notice::with_notices;
 use terminal::{errln, outln, output};
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -36,6 +36,7 @@ use super::support::founding_permit::Founding;
 use super::support::founding_zone::FoundingZone;
 use super::support::seal_check;
 use super::{ClusterPaths, help, printed_commands};
+use crate::cli::support::client::keyless;
 
 /// How long to wait for exiting nodes to release their ports. A leader may spend five seconds on its
 /// handover.
@@ -114,20 +115,20 @@ impl Up {
     pub(super) async fn run(self) -> Result<(), Failure> {
         if self.print_cluster {
             return output::print_text(node_count::built_in(self.nodes.map(usize::from))?)
-                .map_err(|error| Failure::Broken(format!("standard output: {error}")));
+                .map_err(|error| Failure::broken(format!("standard output: {error}")));
         }
         let (cluster, file) = cluster_paths::of(&self.place)?;
         if !cluster.development && self.live {
             let message = "--live continues the demonstration, which only a development cluster can run";
-            return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
+            return Err(Failure::usage(format!("{}: {message}", cluster.source)));
         }
         if self.market && (!cluster.development || self.rules.number() < 4) {
             let message = "--market needs a development cluster with rules 4 or later";
-            return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
+            return Err(Failure::usage(format!("{}: {message}", cluster.source)));
         }
         if !cluster.development && !self.no_demo {
             let message = "the demonstration makes unsigned calls, which only a development cluster accepts: use --no-demo";
-            return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
+            return Err(Failure::usage(format!("{}: {message}", cluster.source)));
         }
         let data = &self.place.data;
         let in_plain_text = plain_text::of_all_nodes(&cluster, file.as_deref(), data)?;
@@ -214,7 +215,7 @@ impl Up {
         console: &Console,
     ) -> Result<(), Failure> {
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
-        let client = Client::new(apis, TIMEOUT);
+        let client = keyless(Client::new(apis, TIMEOUT));
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
         let ready = readiness::majority(&client, &ids, self.once).await?;
         let ready: Vec<String> = ready
@@ -229,7 +230,9 @@ impl Up {
                 errln!("{kept}");
             }
         } else {
-            self.rules.compare(&Client::new(ready.clone(), TIMEOUT)).await?;
+            self.rules
+                .compare(&keyless(Client::new(ready.clone(), TIMEOUT)))
+                .await?;
         }
 
         let extends_demo = self.demo || self.demo_epochs.is_some() || self.live;
@@ -326,8 +329,7 @@ impl Up {
             return Ok(false);
         }
 
-        let waiting = WaitNotice::new();
-        let client = Client::new(ready, TIMEOUT).with_progress(move |what| waiting.on(what));
+        let client = with_notices(keyless(Client::new(ready, TIMEOUT)));
         let Some(proof) = demo::run(&client, &self.place.data, self.demo_epochs, self.demo).await? else {
             return Ok(false);
         };
@@ -430,7 +432,7 @@ struct Stop {
 impl Stop {
     fn new() -> Result<Self, Failure> {
         let listen = |kind| {
-            signal(kind).map_err(|error| Failure::Broken(format!("can't install a signal handler: {error}")))
+            signal(kind).map_err(|error| Failure::broken(format!("can't install a signal handler: {error}")))
         };
         Ok(Self {
             interrupt: listen(SignalKind::interrupt())?,
@@ -453,15 +455,15 @@ fn lock(data: &Path) -> Result<File, Failure> {
         identity::create_private_dir(data)?;
         File::create(&path)
     };
-    let file = open().map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))?;
+    let file = open().map_err(|error| Failure::usage(format!("{}: {error}", path.display())))?;
     match file.try_lock() {
         Ok(()) => Ok(file),
-        Err(TryLockError::WouldBlock) => Err(Failure::Usage(format!(
+        Err(TryLockError::WouldBlock) => Err(Failure::usage(format!(
             "{}: another `{up}` is running in this directory; stop it, or choose another directory with --data DIR",
             data.display(),
             up = printed("up")
         ))),
-        Err(TryLockError::Error(error)) => Err(Failure::Usage(format!("{}: {error}", path.display()))),
+        Err(TryLockError::Error(error)) => Err(Failure::usage(format!("{}: {error}", path.display()))),
     }
 }
 
@@ -493,7 +495,7 @@ fn free_ports(cluster: &Cluster) -> Result<(), Failure> {
                 } else {
                     format!("Otherwise change node {id}'s {field} in {}", cluster.source)
                 };
-                Failure::Usage(format!(
+                Failure::usage(format!(
                     "{address}, the {what} of node {id}: {error}; is another cluster up? {mend}"
                 ))
             };
@@ -531,7 +533,7 @@ mod tests {
     fn a_data_directory_can_be_locked_by_only_one_up() {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let held = lock(dir.path()).expect("the first takes it");
-        assert!(matches!(lock(dir.path()), Err(Failure::Usage(_))));
+        assert!(lock(dir.path()).is_err_and(|failure| failure.kind == causes::Kind::Usage));
         drop(held);
         lock(dir.path()).expect("free again");
     }

@@ -22,7 +22,7 @@ pub(super) fn with_count(
     let copy = cluster_file::in_data(data);
     let is_founded = identity::genesis_path(data).exists();
     let refused = |why: String| {
-        Failure::Usage(format!(
+        Failure::usage(format!(
             "--nodes {count}: the cluster in {} {why}",
             data.display()
         ))
@@ -89,7 +89,7 @@ pub(super) fn built_in(count: Option<usize>) -> Result<String, Failure> {
 
 /// The file `text` of `cluster` with its first `count` nodes. Further ones get the next ids and ports.
 fn resized(cluster: &Cluster, text: &str, count: usize) -> Result<String, Failure> {
-    let refused = |why: &str| Failure::Usage(format!("--nodes {count}: {} {why}", cluster.source));
+    let refused = |why: &str| Failure::usage(format!("--nodes {count}: {} {why}", cluster.source));
     let mut nodes = Vec::new();
     for node in &cluster.nodes {
         let is_plain = node.genesis && node.api == node.bind_api && node.peer == node.bind_peer;

@@ -119,7 +119,7 @@ impl Verify {
             _ => return Ok(()),
         };
         let file = folder.unwrap_or(&self.file[0]);
-        Err(Failure::Usage(format!("{}: {mistake}", file.display())))
+        Err(Failure::usage(format!("{}: {mistake}", file.display())))
     }
 
     fn trusted_keys(&self) -> Result<TrustedKeys, Failure> {
@@ -131,7 +131,7 @@ impl Verify {
             let text = self.limit.get().read(file, 0)?;
             self.limit.get().check_untyped(file, &text)?;
             let keys = jwks::parse(&text);
-            trusted.add_list(keys.map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?);
+            trusted.add_list(keys.map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?);
         }
         Ok(trusted)
     }
@@ -170,7 +170,7 @@ impl Verify {
         let texts = self.read_files()?;
         if texts.iter().any(|text| clearing::is_proof(text)) {
             let [text] = &texts[..] else {
-                return Err(Failure::Usage(
+                return Err(Failure::usage(
                     "a clearing is verified by itself; name nothing else".to_owned(),
                 ));
             };
@@ -183,7 +183,7 @@ impl Verify {
             return self.check_bill(&texts, place, trusted);
         }
         if let Some(place) = texts.iter().position(|text| is_page(text)) {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "{}: a seller's invoice proves nothing by itself. Make your own bill of its period with `{bill}`, and name \
                  that bill's proof too",
                 self.file[place].display(),
@@ -195,7 +195,7 @@ impl Verify {
             return self.check_invoices(&self.file, trusted, |place, _| Ok(texts[place].clone()));
         }
         if texts.iter().all(|text| text.starts_with("<!DOCTYPE html>")) {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "{}: a page proves nothing by itself; name it together with its NAME.proof.json",
                 self.file[0].display()
             )));
@@ -208,7 +208,7 @@ impl Verify {
     /// Refuses --since for anything but a bill. If it were ignored, a valid verdict would seem to cover it.
     fn refuse_since(&self, subject: &str) -> Result<(), Failure> {
         if self.since.is_some() {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "--since applies to a bill, and not to {subject}; omit it"
             )));
         }
@@ -224,7 +224,7 @@ impl Verify {
         let (Some(genesis), [], None, None) = (trusted.genesis(), &self.keys[..], &self.since, &self.inputs)
         else {
             let message = "invoices are verified against the genesis alone: give --genesis FILE, and no --keys, --since or --inputs";
-            return Err(Failure::Usage(message.to_owned()));
+            return Err(Failure::usage(message.to_owned()));
         };
         let run = match community::check(files, read, genesis, trusted.recoveries()) {
             Ok(run) => run,
@@ -242,7 +242,7 @@ impl Verify {
     fn check_bill(&self, texts: &[String], place: usize, trusted: &TrustedKeys) -> Result<(), Failure> {
         let (Some(genesis), []) = (trusted.genesis(), &self.keys[..]) else {
             let message = "a bill is verified against the genesis alone: give --genesis FILE, and no --keys";
-            return Err(Failure::Usage(message.to_owned()));
+            return Err(Failure::usage(message.to_owned()));
         };
 
         let files = self.file.iter().map(PathBuf::as_path);
@@ -250,7 +250,7 @@ impl Verify {
         let (_, proof) = documents.remove(place);
         let read_earlier = |file: &PathBuf| {
             bill::parse(&self.limit.get().read(file, 0)?)
-                .map_err(|why| Failure::Usage(format!("--since {}: {why}", file.display())))
+                .map_err(|why| Failure::usage(format!("--since {}: {why}", file.display())))
         };
         let earlier = self.since.as_ref().map(read_earlier).transpose()?;
         let verdict = match bill::check(proof, &documents, genesis, trusted.recoveries(), earlier.as_ref()) {
@@ -276,7 +276,7 @@ impl Verify {
     }
 
     fn stop(&self, open: &[Report]) -> Result<(), Failure> {
-        let failure = causes::stop("it isn't proved", open);
+        let failure = Failure::stopped("it isn't proved", open);
         if self.json {
             let report = json!({"valid": false, "error": open[0].message, "causes": open});
             client::print(&report, false)?;
@@ -314,7 +314,7 @@ fn check_seals(proofs: &[seals::Source<'_>], trusted: &TrustedKeys) -> Result<St
 
     let several = seals::check_all(proofs, trusted)?;
     if !several.conflicts.is_empty() {
-        return Err(Failure::Refused(conflicts::describe(&several.conflicts, proofs)));
+        return Err(Failure::refused(conflicts::describe(&several.conflicts, proofs)));
     }
     Ok(seal_verdicts::seals(proofs.len(), &several))
 }

@@ -7,7 +7,8 @@
 //! Any other advice is a [`Message`], which has the [`Command`]s that it mentions beside its text. A program
 //! that [knows how it was called](set_caller) prints them so that they work when they are pasted.
 //!
-//! A command that stops returns a [`Failure`], whose kind is its exit code.
+//! A library returns an enum of its errors, which can [`Explain`] itself as a [`Failure`]. Only a program prints
+//! that, and chooses an exit code.
 //!
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
@@ -19,6 +20,6 @@ mod report;
 
 pub use accepted::{Accepted, UnknownName};
 pub use command::{Caller, Command, printed, set_caller};
-pub use failure::{Failure, at};
+pub use failure::{Explain, Failure, Kind, at};
 pub use message::{MENTIONS_FIELD, Mentions, Message, complete};
 pub use report::{Cause, Remedy, Report};

@@ -1,12 +1,12 @@
 //! A text for people, with the commands that it mentions as values beside it.
 
 use std::fmt::{self, Display};
-use std::ops::Deref;
+use std::ops::{AddAssign, Deref, Range};
 
 use crate::command::Command;
 
 /// Formats a [`Message`]. The named arguments after the semicolon are its commands, each of which the text has
-/// in backticks, or other messages: `message!("{id} is held; see `{status}`"; status = Command::new("status"))`.
+/// in backticks or at the end of a line, or other messages: `message!("{id} is held; see `{status}`"; status = Command::new("status"))`.
 #[macro_export]
 macro_rules! message {
     ($text:literal $(, $argument:expr)* ; $($name:ident = $value:expr),+ $(,)?) => {{
@@ -21,7 +21,7 @@ pub const MENTIONS_FIELD: &str = "mentions";
 /// It displays as its text, which is the same in every process, so it can be logged, stored and sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Message {
-    /// The words, with each command in backticks.
+    /// The words, with each command in backticks or at the end of a line.
     pub text: String,
     /// Those commands, each once.
     pub mentions: Vec<Command>,
@@ -42,6 +42,23 @@ impl Message {
     /// The text for the terminal, with each command [as it can be pasted](Command::printed).
     pub fn printed(&self) -> String {
         complete(&self.text, &self.mentions)
+    }
+
+    /// The text, with each command as `write` gives it. All else stays as it is, even if it looks like a command.
+    pub fn completed(&self, write: impl Fn(&Command) -> String) -> String {
+        substitute(&self.text, &self.mentions, write)
+    }
+
+    /// The parts with a separator between them, and all their commands.
+    pub fn join(parts: impl IntoIterator<Item = impl Into<Message>>, separator: &str) -> Message {
+        let mut joined = Message::default();
+        for (place, part) in parts.into_iter().enumerate() {
+            if place > 0 {
+                joined += separator;
+            }
+            joined += part;
+        }
+        joined
     }
 
     /// The value of a log line's [`MENTIONS_FIELD`]: the commands as JSON, if there are any.
@@ -118,6 +135,20 @@ impl From<&String> for Message {
     }
 }
 
+impl From<&Message> for Message {
+    fn from(message: &Message) -> Message {
+        message.clone()
+    }
+}
+
+impl<Part: Into<Message>> AddAssign<Part> for Message {
+    fn add_assign(&mut self, part: Part) {
+        let part = part.into();
+        self.text += &part.text;
+        *self = std::mem::take(self).mentioning(&part);
+    }
+}
+
 impl Deref for Message {
     type Target = str;
 
@@ -140,20 +171,38 @@ pub fn complete(text: &str, mentions: &[Command]) -> String {
 
 fn substitute(text: &str, mentions: &[Command], write: impl Fn(&Command) -> String) -> String {
     let mut completed = String::new();
-    let mut rest = text;
+    let mut copied = 0;
     loop {
-        let found = mentions.iter().filter_map(|command| {
-            let (before, after) = rest.split_once(&format!("`{command}`"))?;
-            Some((before, command, after))
-        });
+        let found = mentions
+            .iter()
+            .filter_map(|command| Some((place_of(command, text, copied)?, command)));
         // The leftmost comes first, because an id in one command may look like another.
-        let Some((before, command, after)) = found.min_by_key(|(before, ..)| before.len()) else {
-            return completed + rest;
+        let Some((place, command)) = found.min_by_key(|(place, _)| place.start) else {
+            return completed + &text[copied..];
         };
 
-        completed += &format!("{before}`{}`", write(command));
-        rest = after;
+        completed += &text[copied..place.start];
+        completed += &write(command);
+        copied = place.end;
     }
+}
+
+/// The first place from `start` on where the text has this whole command: in backticks, or at the end of a line.
+fn place_of(command: &Command, text: &str, start: usize) -> Option<Range<usize>> {
+    let plain = command.to_string();
+    let offsets = text[start..]
+        .match_indices(&plain)
+        .map(|(offset, _)| start + offset);
+    let mut places = offsets.map(|offset| offset..offset + plain.len());
+
+    places.find(|place| {
+        let before = text[..place.start].chars().next_back();
+        let after = text[place.end..].chars().next();
+        matches!(
+            (before, after),
+            (Some('`'), Some('`')) | (None | Some(' ' | '\n'), None | Some('\n'))
+        )
+    })
 }
 
 #[cfg(test)]
@@ -162,7 +211,7 @@ mod tests {
 
     fn on_laptop(message: &Message) -> String {
         let write = |command: &Command| command.clone().option("node", "a:1").line("t/g");
-        substitute(message, &message.mentions, write)
+        message.completed(write)
     }
 
     #[test]
@@ -178,6 +227,17 @@ mod tests {
         assert_eq!(
             on_laptop(&message),
             "held: run `t/g seal --at 7 --node a:1`, or `t/g seal --node a:1`"
+        );
+    }
+
+    #[test]
+    fn a_command_without_backticks_is_completed_only_where_it_ends_a_line() {
+        let first = message!("gridseal seal takes a while. Run: {seal}"; seal = Command::new("seal"));
+        let second = message!("  {status}"; status = Command::new("status"));
+
+        assert_eq!(
+            on_laptop(&Message::join([first, second], "\n")),
+            "gridseal seal takes a while. Run: t/g seal --node a:1\n  t/g status --node a:1"
         );
     }
 

@@ -52,6 +52,17 @@ impl Report {
         }
     }
 
+    /// Each name once, in the order of its first cause.
+    pub fn names(reports: &[Report]) -> Vec<&str> {
+        let mut names = Vec::new();
+        for report in reports {
+            if !names.contains(&report.name.as_str()) {
+                names.push(report.name.as_str());
+            }
+        }
+        names
+    }
+
     /// The message and the remedies as plain text, with each command in backticks.
     pub fn in_one_line(&self) -> Message {
         let mut line = Message::from(&self.message).mentioning(&self.mentions);

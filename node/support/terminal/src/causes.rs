@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use causes::{Failure, Report, complete};
+use causes::{Report, complete};
 use clap::builder::PossibleValuesParser;
 
 use crate::text;
@@ -13,18 +13,6 @@ const MAX_PER_NAME: usize = 10;
 /// The parser of a command's `--accept`, given the names of each type of cause that it can meet.
 pub fn names(lists: &[&[&'static str]]) -> PossibleValuesParser {
     PossibleValuesParser::new(BTreeSet::from_iter(lists.concat()))
-}
-
-/// Prints the open causes with their remedies, and returns the command's failure. `consequence` says what
-/// the command has left undone, such as "nothing was written".
-pub fn stop(consequence: &str, open: &[Report]) -> Failure {
-    print(open);
-
-    let options = names_of(open).into_iter().map(|name| format!("--accept {name}"));
-    Failure::Refused(format!(
-        "{consequence}. Remedy what is named above, and repeat the command. If it is intended, add {}",
-        Vec::from_iter(options).join(" ")
-    ))
 }
 
 /// Prints causes with their remedies to standard error.
@@ -50,21 +38,10 @@ fn message_of(report: &Report) -> String {
     complete(&report.message, &report.mentions)
 }
 
-/// Each name once, in the order of its first cause.
-fn names_of(reports: &[Report]) -> Vec<&str> {
-    let mut names = Vec::new();
-    for report in reports {
-        if !names.contains(&report.name.as_str()) {
-            names.push(report.name.as_str());
-        }
-    }
-    names
-}
-
 /// The causes, grouped by name. Neighbours that have the same remedies share them.
 fn lines(reports: &[Report]) -> Vec<String> {
     let mut lines = Vec::new();
-    for name in names_of(reports) {
+    for name in Report::names(reports) {
         let all = Vec::from_iter(reports.iter().filter(|report| report.name == name));
         let shown = &all[..all.len().min(MAX_PER_NAME)];
 

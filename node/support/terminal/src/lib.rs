@@ -3,10 +3,10 @@
 
 pub mod causes;
 mod escape;
+pub mod events;
 pub mod help;
 mod numbers;
 pub mod output;
-pub mod progress;
 pub mod text;
 
 pub use escape::printable;

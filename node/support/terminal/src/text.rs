@@ -16,10 +16,7 @@ pub fn say(line: &str) {
 
 /// The same failure with a printable message, which keeps its line breaks.
 pub fn printable_failure(mut failure: Failure) -> Failure {
-    let (Failure::Refused(message)
-    | Failure::Usage(message)
-    | Failure::Unavailable(message)
-    | Failure::Broken(message)) = &mut failure;
-    *message = message.lines().map(printable).collect::<Vec<_>>().join("\n");
+    let lines = Vec::from_iter(failure.message.lines().map(printable));
+    failure.message.text = lines.join("\n");
     failure
 }

@@ -4,9 +4,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use causes::Failure;
-use gridseal_client::{ApiResponse, Client};
 use session::poll::Poll;
 use session::rules::{hint, known};
+use session::{Response, Session};
 
 use crate::signing;
 
@@ -17,13 +17,13 @@ const KNOWN: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Signs the adoption with the admin's key in `data`.
-pub async fn adopt(client: &Client, data: &Path, rules: u32) -> Result<ApiResponse, Failure> {
+pub async fn adopt(client: &Session, data: &Path, rules: u32) -> Result<Response, Failure> {
     signing::submit(client, data, ledger::Action::AdoptRules { rules }).await
 }
 
 /// Adopts these rules in a new cluster whose genesis, made by an earlier release, names none. If a voter is
 /// down, it returns advice instead.
-pub async fn begin_with(client: &Client, data: &Path, rules: u32) -> Result<String, Failure> {
+pub async fn begin_with(client: &Session, data: &Path, rules: u32) -> Result<String, Failure> {
     let poll = Poll::new(PAUSE, KNOWN);
     loop {
         let known = known(client).await?;

@@ -41,7 +41,7 @@ pub fn own_card_path(data: &Path) -> PathBuf {
 /// Refuses a party's own card if its certificate has been replaced since.
 pub fn check_own_certificate(data: &Path, own: &SignedCard) -> Result<(), Failure> {
     if own.certificate.is_none()
-        || HostCertificate::load(data, &own.card.api).map_err(Failure::Usage)? == own.certificate
+        || HostCertificate::load(data, &own.card.api).map_err(Failure::usage)? == own.certificate
     {
         return Ok(());
     }

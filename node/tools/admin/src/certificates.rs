@@ -157,7 +157,7 @@ impl Plan {
                 }
                 _ => {
                     let made = HostCertificate::generate(&https_api(node), now);
-                    let made = made.map_err(|why| Failure::Usage(format!("node {}: {why}", node.id)))?;
+                    let made = made.map_err(|why| Failure::usage(format!("node {}: {why}", node.id)))?;
                     unsaved.insert(made).certificate.clone()
                 }
             };
@@ -206,7 +206,7 @@ fn newest(
     trusted: Option<HostCertificate>,
     directory: &Path,
 ) -> Result<Option<HostCertificate>, Failure> {
-    let local = HostCertificate::load(directory, &https_api(node)).map_err(Failure::Usage)?;
+    let local = HostCertificate::load(directory, &https_api(node)).map_err(Failure::usage)?;
     let candidates = [trusted, local].into_iter().flatten();
     let usable = candidates.filter(|certificate| is_for(certificate, node));
     Ok(usable.max_by_key(HostCertificate::expires))

@@ -7,14 +7,15 @@ use std::time::Duration;
 use causes::Failure;
 use config::{Cluster, Member, split_scheme};
 use futures::future::join_all;
+use gridseal_client::ApiRequest;
 use gridseal_client::address::{DIAL_OUT_API_DOMAIN, DIAL_OUT_PEER_DOMAIN, is_dial_out};
-use gridseal_client::{ApiRequest, Client};
 use ledger::NodeId;
 use ledger::crypto::digest::digest;
 use ledger::log::voters::quorum;
 use protocol::request::cluster;
 use protocol::response::node::cluster::DialOut;
 use serde_json::Value;
+use session::Session;
 use tokio::time::timeout;
 
 /// How many characters of a party's name go into its host names. A DNS label has at most 63.
@@ -101,7 +102,7 @@ pub fn warning(cluster: &Cluster) -> Option<String> {
 /// Refuses a change that takes the last reachable node away. No later change could be committed to undo it.
 pub fn check_change(before: &Cluster, after: &Cluster) -> Result<(), Failure> {
     if has_no_link(after) && !has_no_link(before) {
-        return Err(Failure::Refused(
+        return Err(Failure::refused(
             "after this change every node would only dial out, and the cluster would stop, so nothing was changed. First give another \
              node a card with --host"
                 .to_owned(),
@@ -148,7 +149,7 @@ impl Unelectable {
 /// The members that only dial out according to the nodes at these positions, each with its status if one of
 /// them got it.
 pub async fn ask(
-    client: &Client,
+    client: &Session,
     positions: impl IntoIterator<Item = usize>,
 ) -> BTreeMap<NodeId, Option<Value>> {
     let request = &ApiRequest::of(&cluster::DialOuts::new()).local();

@@ -91,7 +91,7 @@ pub async fn open(from: &Path, genesis: &Genesis) -> Result<(PathBuf, Image), Fa
         return Err(if unusable.is_empty() {
             at(from)("has no node's data; name a backup or a surviving node's directory with --from")
         } else {
-            Failure::Usage(unusable.join("; "))
+            Failure::usage(unusable.join("; "))
         });
     };
     for why in unusable {

@@ -5,7 +5,6 @@
 
 use ::causes::{Accepted, Cause, Command, Failure, Remedy, Report};
 use config::identity::key_x;
-use gridseal_client::Client;
 use ledger::{Action, PublicKey, Role, Scope};
 use protocol::Call as _;
 use protocol::input::{Json, parse};
@@ -13,6 +12,7 @@ use protocol::request::access;
 use protocol::response::node::access::{ListedGrant, Rights};
 use serde::Serialize;
 use serde_json::Value;
+use session::Session;
 use terminal::causes;
 
 /// A grant that stays in force, although the key that may have made it is revoked.
@@ -28,7 +28,7 @@ impl Cause for KeptGrant<'_> {
 }
 
 /// The admins, and all grants that the client's key may see.
-pub async fn all(client: &Client) -> Result<Rights, Failure> {
+pub async fn all(client: &Session) -> Result<Rights, Failure> {
     let mut rights = client.fetch(0, &access::List::new()).await?;
     while let Some(offset) = rights.next {
         let page = client.fetch(0, &access::List::new().offset(offset)).await?;
@@ -75,7 +75,7 @@ impl Revocation {
     /// Stops the command until the user has decided on what the key may have granted.
     pub async fn check(
         &self,
-        client: &Client,
+        client: &Session,
         accepted: &Accepted,
         prints_json: bool,
     ) -> Result<(), Failure> {
@@ -91,7 +91,7 @@ impl Revocation {
         if prints_json {
             causes::print_json(&open);
         }
-        Err(causes::stop(
+        Err(Failure::stopped(
             "nothing was revoked. If the key is in the wrong hands, accept the cause at once, and revoke these grants afterwards",
             &open,
         ))

@@ -85,7 +85,7 @@ fn change_owners(paths: &BTreeSet<PathBuf>, before: &BTreeSet<FileId>) -> Result
         let remedy = || chown_command(&parent, &path);
         if !before.contains(&id(&file)) {
             inherit_owner(&path, id(&file)).map_err(|error| {
-                Failure::Usage(format!(
+                Failure::usage(format!(
                     "{}: written, but its owner can't be changed ({error}); run: {}",
                     path.display(),
                     remedy()

@@ -36,7 +36,7 @@ pub async fn check_listening(nodes: &[String]) -> Result<(), Failure> {
         }
     }
     if let Some(why) = untrusted {
-        return Err(Failure::Usage(why));
+        return Err(Failure::usage(why));
     }
     let start = if nodes.iter().all(|node| is_loopback(node)) && !cluster_file::is_production() {
         format!(
@@ -49,7 +49,7 @@ pub async fn check_listening(nodes: &[String]) -> Result<(), Failure> {
             printed("node")
         )
     };
-    Err(Failure::Unavailable(format!(
+    Err(Failure::unavailable(format!(
         "connection refused at {}: is the cluster up? {start}, or name another node with --node",
         nodes.join(", ")
     )))

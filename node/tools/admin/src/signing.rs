@@ -5,7 +5,7 @@ use std::path::Path;
 use causes::{Command, Failure};
 use config::identity::{self, sign_envelope};
 use ed25519_dalek::{Signer as _, SigningKey};
-use gridseal_client::{ApiRequest, ApiResponse, Client};
+use gridseal_client::ApiRequest;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
 use ledger::{ClusterId, Timestamp};
@@ -15,6 +15,7 @@ use protocol::request::envelope::Submit;
 use protocol::response::books::write::{Pending, Written};
 use server::runtime::admin_command::{self, AdminCommand, AdminTask};
 use session::leader;
+use session::{Response, Session};
 
 /// How long a signed change stays valid.
 const LIFETIME_MS: u64 = 60_000;
@@ -25,20 +26,20 @@ pub const BACKUP_WARNING: &str = "warning: a backup can be restored only with th
 
 /// Signs the action with the admin's key and submits it once there is a leader. Retries send the same
 /// envelope, so it applies once.
-pub async fn submit(client: &Client, data: &Path, action: ledger::Action) -> Result<ApiResponse, Failure> {
+pub async fn submit(client: &Session, data: &Path, action: ledger::Action) -> Result<Response, Failure> {
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
     let view = leader::wait(client).await?;
     let here = genesis.cluster();
     let there = view.status.cluster.0;
     if here != there {
-        return Err(Failure::Usage(format!(
+        return Err(Failure::usage(format!(
             "{} belongs to cluster {here}, but the nodes belong to {there}",
             data.display()
         )));
     }
     let mut nonce = [0; 16];
-    identity::os_entropy(&mut nonce).map_err(|error| Failure::Broken(error.to_string()))?;
+    identity::os_entropy(&mut nonce).map_err(|error| Failure::broken(error.to_string()))?;
     let send = async |now: u64| {
         let not_after = Timestamp::ZERO.plus(now.saturating_add(LIFETIME_MS));
         let envelope = sign_envelope(&key, genesis.cluster(), nonce, not_after, action.clone());
@@ -62,7 +63,7 @@ pub(crate) fn order(
     task: AdminTask,
 ) -> Result<ApiRequest, Failure> {
     let mut nonce = [0; 16];
-    identity::os_entropy(&mut nonce).map_err(|error| Failure::Broken(error.to_string()))?;
+    identity::os_entropy(&mut nonce).map_err(|error| Failure::broken(error.to_string()))?;
     let order = AdminCommand {
         cluster,
         node: view.status.node,
@@ -78,7 +79,7 @@ pub(crate) fn order(
 
 /// What to tell an admin whose signature was recorded without completing the change; `None` if the change was
 /// made.
-pub fn pending_notice(response: &ApiResponse) -> Result<Option<String>, Failure> {
+pub fn pending_notice(response: &Response) -> Result<Option<String>, Failure> {
     if response.pending().is_none() {
         return Ok(None);
     }

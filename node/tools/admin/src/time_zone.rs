@@ -16,7 +16,7 @@ pub const UTC: &str = "UTC";
 pub fn set_once(data: &Path, zone: &str) -> Result<(), Failure> {
     match identity::load_time_zone(data)? {
         Some(stored) if stored == zone => Ok(()),
-        Some(stored) => Err(Failure::Usage(format!(
+        Some(stored) => Err(Failure::usage(format!(
             "--zone {zone}: this cluster has the time zone {stored}. If that is wrong, write the right one into {} on every node's \
              machine, and restart the nodes",
             identity::time_zone_path(data).display()

@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use causes::Failure;
-use gridseal_client::{ApiRequest, ApiResponse, Client, RawResponse};
+use gridseal_client::{ApiRequest, ApiResponse, RawResponse};
 use protocol::request::balancing;
 use protocol::response::books::statement::Journal;
+use session::Session;
 use tokio::time::Instant;
 
 use super::load::LoadResult;
@@ -34,7 +35,7 @@ pub(super) struct Checked {
 /// # Errors
 /// `Broken`, naming the first difference.
 pub(super) async fn check(
-    client: &Client,
+    client: &Session,
     population: &Population,
     sent: &LoadResult,
     budget: Duration,
@@ -109,7 +110,7 @@ fn is_absent(reply: &RawResponse) -> bool {
 
 /// Compares one journal; returns how many statements were there.
 async fn journal(
-    client: &Client,
+    client: &Session,
     turn: usize,
     population: &Population,
     epoch: u64,
@@ -117,18 +118,18 @@ async fn journal(
     expected: &Expected,
 ) -> Result<u64, Failure> {
     let ask = ApiRequest::of(&balancing::Journal::new(&side.asset, epoch));
-    let reply = client.send(turn, &ask).await?.map_err(Failure::Unavailable)?;
+    let reply = client.send(turn, &ask).await?.map_err(Failure::unavailable)?;
     let statements = match reply.status {
         _ if is_absent(&reply) => Vec::new(),
         200 => {
             let journal: Journal = reply.decode().map_err(|error| {
-                Failure::Broken(format!("balancing.journal returned an invalid journal: {error}"))
+                Failure::broken(format!("balancing.journal returned an invalid journal: {error}"))
             })?;
             journal.statements
         }
         status => {
             let said = String::from_utf8_lossy(&reply.body);
-            return Err(Failure::Broken(format!("balancing.journal: {status} {said}")));
+            return Err(Failure::broken(format!("balancing.journal: {status} {said}")));
         }
     };
     let mut found = vec![0u8; side.meters.len()];
@@ -152,7 +153,7 @@ async fn journal(
         match meter {
             Some(meter) if right => found[meter - side.meters.start] += 1,
             _ => {
-                return Err(Failure::Broken(format!(
+                return Err(Failure::broken(format!(
                     "epoch {epoch}: {statement:?} is in the ledger but was never sent"
                 )));
             }
@@ -178,14 +179,14 @@ async fn journal(
         if there == range.len() {
             least[range].iter_mut().for_each(|count| *count += 1);
         } else if there > 0 {
-            return Err(Failure::Broken(format!(
+            return Err(Failure::broken(format!(
                 "epoch {epoch}: {there} of a batch of {} are booked, but a batch is all or nothing",
                 range.len()
             )));
         }
     }
     if let Some(position) = (0..found.len()).find(|&position| found[position] != least[position]) {
-        return Err(Failure::Broken(format!(
+        return Err(Failure::broken(format!(
             "epoch {epoch}: {} is booked {} times, but {} were acknowledged",
             population.meter(side.meters.start + position),
             found[position],

@@ -20,6 +20,7 @@ use protocol::response::node::status::Status;
 use raft::DiskWork;
 use serde_json::json;
 use server::base::seams::{Clock as _, SystemClock};
+use session::Session;
 use session::idempotency::random_key;
 use session::poll::Poll;
 use tokio::time::Instant;
@@ -57,13 +58,13 @@ impl Setup {
     pub(super) fn new(dir: &Path, program: Option<&Path>, rules: u32, tls: bool) -> Result<Self, Failure> {
         let program = match program {
             Some(program) => program.canonicalize().map_err(|error| {
-                Failure::Usage(format!(
+                Failure::usage(format!(
                     "--program {}: {error}; expected the path of a gridseal executable",
                     program.display()
                 ))
             })?,
             None => std::env::current_exe().map_err(|error| {
-                Failure::Broken(format!("can't determine the path of this program: {error}"))
+                Failure::broken(format!("can't determine the path of this program: {error}"))
             })?,
         };
         let dir = dir.to_owned();
@@ -79,7 +80,7 @@ impl Setup {
 /// A running cluster.
 pub(super) struct Cluster {
     /// A client of all nodes.
-    pub(super) client: Arc<Client>,
+    pub(super) client: Arc<Session>,
     specs: Vec<NodeSpec>,
     running: Vec<Option<NodeProcess>>,
     /// Dropped last, after the nodes are killed.
@@ -101,8 +102,8 @@ impl Drop for TempDir {
 /// the file, because the build of `--program` may not look for a generated one.
 fn encrypted(cluster_file: &str, dir: &Path) -> Result<String, Failure> {
     let certificate = HostCertificate::generate("https://127.0.0.1:443", SystemClock.now());
-    certificate.map_err(Failure::Broken)?.store(dir)?;
-    trust_ca_file(&https_files(dir).cert).map_err(Failure::Broken)?;
+    certificate.map_err(Failure::broken)?.store(dir)?;
+    trust_ca_file(&https_files(dir).cert).map_err(Failure::broken)?;
 
     let https = "\nhttps_cert = \"https.key\"\nhttps_key = \"https.key\"\napi = \"https://";
     Ok(cluster_file.replace("\napi = \"", https) + "[tls]\npeers = \"required\"\nca = \"https.key\"\n")
@@ -133,13 +134,13 @@ impl Cluster {
     ) -> Result<Self, Failure> {
         let name = format!("cluster-{}", random_key()?);
         let temp = TempDir(setup.dir.join(name));
-        let broken = |error: std::io::Error| Failure::Broken(format!("{}: {error}", temp.0.display()));
+        let broken = |error: std::io::Error| Failure::broken(format!("{}: {error}", temp.0.display()));
         std::fs::create_dir_all(&temp.0).map_err(broken)?;
         let file = temp.0.join("cluster.toml");
         let nodes = (1..=layout.nodes)
             .map(NodeAddresses::free)
             .collect::<Result<Vec<_>, _>>();
-        let nodes = nodes.map_err(|error| Failure::Broken(error.to_string()))?;
+        let nodes = nodes.map_err(|error| Failure::broken(error.to_string()))?;
         let mut text = cluster_file(epoch_ms, true, &nodes);
         if setup.tls {
             text = encrypted(&text, &temp.0)?;
@@ -163,7 +164,10 @@ impl Cluster {
         }
         let mut cluster = Self {
             temp,
-            client: Arc::new(Client::new(apis, TIMEOUT)),
+            client: Arc::new(Session::new(
+                Client::new(apis, TIMEOUT),
+                terminal::events::printer(ToString::to_string),
+            )),
             running: specs.iter().map(|_| None).collect(),
             specs,
         };
@@ -179,7 +183,7 @@ impl Cluster {
         let spec = &self.specs[node];
         let running = spec
             .spawn(&[])
-            .map_err(|error| Failure::Broken(format!("node {} can't be started: {error}", spec.id)))?;
+            .map_err(|error| Failure::broken(format!("node {} can't be started: {error}", spec.id)))?;
         self.running[node] = Some(running);
         Ok(())
     }
@@ -218,7 +222,7 @@ impl Cluster {
         self.running[node]
             .as_ref()
             .map(|running| running.pid().as_raw_pid().cast_unsigned())
-            .ok_or_else(|| Failure::Broken(format!("node {} is not running; see its log", node + 1)))
+            .ok_or_else(|| Failure::broken(format!("node {} is not running; see its log", node + 1)))
     }
 
     /// Seconds that each node's process has been on a CPU.
@@ -268,7 +272,7 @@ impl Cluster {
         let data = self.temp.0.join("data");
         let nodes = self.specs.iter().map(|spec| identity::node_dir(&data, spec.id));
         nodes
-            .map(|node| size(&node).map_err(|error| Failure::Broken(format!("{}: {error}", node.display()))))
+            .map(|node| size(&node).map_err(|error| Failure::broken(format!("{}: {error}", node.display()))))
             .collect()
     }
 
@@ -285,7 +289,7 @@ impl Cluster {
             match std::fs::read_dir(&archive) {
                 Ok(files) => Ok(largest.max(files.count() as u64)),
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(largest),
-                Err(error) => Err(Failure::Broken(format!("{}: {error}", archive.display()))),
+                Err(error) => Err(Failure::broken(format!("{}: {error}", archive.display()))),
             }
         })
     }
@@ -295,10 +299,10 @@ impl Cluster {
         let mut all = DiskWork::default();
         for node in 0..self.client.len() {
             let metrics = self.client.send(node, &ApiRequest::get("/metrics")).await?;
-            let metrics = metrics.map_err(Failure::Unavailable)?.body;
+            let metrics = metrics.map_err(Failure::unavailable)?.body;
             let text = String::from_utf8_lossy(&metrics);
             let metric = |name: &str| {
-                metric_value(&text, name).ok_or_else(|| Failure::Broken(format!("/metrics has no {name}")))
+                metric_value(&text, name).ok_or_else(|| Failure::broken(format!("/metrics has no {name}")))
             };
             all.syncs += metric("gridseal_disk_fsyncs_total ")?;
             all.bytes += metric("gridseal_disk_write_bytes_total ")?;
@@ -322,7 +326,7 @@ impl Cluster {
                 return Ok(leader);
             }
             if !poll.again().await {
-                return Err(Failure::Unavailable("no leader was elected".to_owned()));
+                return Err(Failure::unavailable("no leader was elected".to_owned()));
             }
         }
     }
@@ -339,7 +343,7 @@ impl Cluster {
                 all.push(self.status(node).await?);
             }
             if let Some(alarmed) = all.iter().find(|status| !status.alarms.is_empty()) {
-                return Err(Failure::Broken(format!(
+                return Err(Failure::broken(format!(
                     "a node raised an alarm: {}",
                     json!(alarmed)
                 )));
@@ -352,12 +356,12 @@ impl Cluster {
                     .iter()
                     .any(|status| status.state != first.state || head(status) != head(first))
                 {
-                    return Err(Failure::Broken(format!("the nodes' states differ: {all:?}")));
+                    return Err(Failure::broken(format!("the nodes' states differ: {all:?}")));
                 }
                 return Ok(first.state.to_string());
             }
             if !poll.again().await {
-                return Err(Failure::Broken(format!(
+                return Err(Failure::broken(format!(
                     "the nodes haven't applied the same entries after {} s: {all:?}",
                     TIMEOUT.as_secs()
                 )));
@@ -373,7 +377,7 @@ pub(super) fn metric_value(text: &str, name: &str) -> Option<u64> {
 }
 
 fn unreadable(error: std::io::Error) -> Failure {
-    Failure::Broken(format!("can't read a node's CPU time or memory: {error}"))
+    Failure::broken(format!("can't read a node's CPU time or memory: {error}"))
 }
 
 /// Bytes that a directory and all below it take on the disk.

@@ -99,20 +99,20 @@ impl Bench {
             return Ok(());
         }
         if plan.is_empty() && !instead {
-            return Err(Failure::Usage(
+            return Err(Failure::usage(
                 "no workload matches --only; --list prints the names".to_owned(),
             ));
         }
         tokio::select! {
             outcome = self.measure(&plan) => outcome,
             // Dropping the measurement kills the nodes and removes their directory.
-            _ = tokio::signal::ctrl_c() => Err(Failure::Unavailable("interrupted".to_owned())),
+            _ = tokio::signal::ctrl_c() => Err(Failure::unavailable("interrupted".to_owned())),
         }
     }
 
     async fn measure(&self, plan: &[plan::Workload]) -> Result<(), Failure> {
         std::fs::create_dir_all(&self.dir)
-            .map_err(|error| Failure::Usage(format!("{}: {error}", self.dir.display())))?;
+            .map_err(|error| Failure::usage(format!("{}: {error}", self.dir.display())))?;
         let setup = cluster::Setup::new(&self.dir, self.program.as_deref(), self.rules, self.tls)?;
         let machine = Machine::inspect(&self.dir)?;
         eprintln!("{}", machine.line());
@@ -145,7 +145,7 @@ impl Bench {
                 all["experiments"] = Value::Object(found);
             }
             return terminal::output::print_text(format!("{all:#}"))
-                .map_err(|error| Failure::Broken(format!("standard output: {error}")));
+                .map_err(|error| Failure::broken(format!("standard output: {error}")));
         }
         if !rows.is_empty() {
             outln!("{}", report::render(&rows));
@@ -158,8 +158,8 @@ impl Bench {
 async fn measure_baseline(dir: PathBuf) -> Result<Baseline, Failure> {
     let measured = tokio::task::spawn_blocking(move || in_own_directory(&dir)).await;
     measured
-        .map_err(|error| Failure::Broken(format!("measuring the baseline: {error}")))?
-        .map_err(|error| Failure::Usage(format!("measuring the baseline: {error}")))
+        .map_err(|error| Failure::broken(format!("measuring the baseline: {error}")))?
+        .map_err(|error| Failure::usage(format!("measuring the baseline: {error}")))
 }
 
 fn in_own_directory(dir: &Path) -> std::io::Result<Baseline> {

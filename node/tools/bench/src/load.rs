@@ -11,11 +11,12 @@ use std::time::Duration;
 
 use causes::Failure;
 use gridseal_client::stream::StreamClient;
-use gridseal_client::{ApiRequest, Client, RawResponse};
+use gridseal_client::{ApiRequest, RawResponse};
 use ledger::Settlement;
 use parking_lot::Mutex;
 use protocol::response::books::write::Accepted;
 use protocol::stream as stream_protocol;
+use session::Session;
 use session::poll::Poll;
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
@@ -113,7 +114,7 @@ pub(super) struct Load {
 }
 
 struct Shared {
-    client: Arc<Client>,
+    client: Arc<Session>,
     population: Arc<Population>,
     encoder: Box<dyn Encoder>,
     schedule: Schedule,
@@ -136,7 +137,7 @@ struct Shared {
 
 /// The configuration of a load.
 pub(super) struct LoadSpec {
-    pub(super) client: Arc<Client>,
+    pub(super) client: Arc<Session>,
     pub(super) population: Arc<Population>,
     pub(super) encoder: Box<dyn Encoder>,
     pub(super) batch: usize,
@@ -207,8 +208,8 @@ impl Load {
     pub(super) async fn failed(&mut self) -> Failure {
         match self.clients.join_next().await {
             Some(Ok(Err(failure))) => failure,
-            Some(Ok(Ok(_))) => Failure::Broken("a load client stopped unexpectedly".to_owned()),
-            Some(Err(error)) => Failure::Broken(format!("a load client failed: {error}")),
+            Some(Ok(Ok(_))) => Failure::broken("a load client stopped unexpectedly".to_owned()),
+            Some(Err(error)) => Failure::broken(format!("a load client failed: {error}")),
             None => std::future::pending().await,
         }
     }
@@ -245,7 +246,7 @@ impl Load {
         let mut all = LoadResult::default();
         while let Some(client) = self.clients.join_next().await {
             let sent =
-                client.map_err(|error| Failure::Broken(format!("a load client failed: {error}")))??;
+                client.map_err(|error| Failure::broken(format!("a load client failed: {error}")))??;
             all.acknowledged.extend(sent.acknowledged);
             all.unknown.extend(sent.unknown);
             all.pushed_back += sent.pushed_back;
@@ -298,7 +299,7 @@ impl Shared {
         let hello = ApiRequest::get("/healthz");
         while let Err(silence) = self.client.send(self.node(me), &hello).await? {
             if !poll.again().await {
-                return Err(Failure::Unavailable(silence));
+                return Err(Failure::unavailable(silence));
             }
         }
         Ok(())
@@ -335,7 +336,7 @@ impl Shared {
                 }
                 Ok(reply) => {
                     let said = String::from_utf8_lossy(&reply.body).into_owned();
-                    return Err(Failure::Refused(format!(
+                    return Err(Failure::refused(format!(
                         "{}: {} {said}",
                         ask.action, reply.status
                     )));
@@ -352,7 +353,7 @@ impl Shared {
                     }
                     return Ok(Outcome::Unknown);
                 }
-                Err(silence) => return Err(Failure::Unavailable(silence)),
+                Err(silence) => return Err(Failure::unavailable(silence)),
             }
         }
     }
@@ -380,12 +381,12 @@ impl Shared {
                 Ok(stream_protocol::StreamResponse::Failed { status: 504, .. }) => {
                     return Ok(Outcome::Unknown);
                 }
-                Ok(failed) => return Err(Failure::Refused(format!("the stream: {failed:?}"))),
+                Ok(failed) => return Err(Failure::refused(format!("the stream: {failed:?}"))),
                 Err(_) if self.dying.load(Ordering::Relaxed) => {
                     sleep(PUSHED_BACK).await;
                     return Ok(Outcome::Unknown);
                 }
-                Err(silence) => return Err(Failure::Unavailable(format!("the stream: {silence}"))),
+                Err(silence) => return Err(Failure::unavailable(format!("the stream: {silence}"))),
             }
         }
     }
@@ -421,7 +422,7 @@ fn accepted(reply: &RawResponse, slice: &Slice) -> Result<Outcome, Failure> {
     if slice.len == 1 || reply.decode().is_ok_and(is_complete) {
         return Ok(Outcome::Acknowledged);
     }
-    Err(Failure::Broken(format!(
+    Err(Failure::broken(format!(
         "{} settlements were sent, but the response is {}",
         slice.len,
         String::from_utf8_lossy(&reply.body)

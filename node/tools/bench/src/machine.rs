@@ -26,7 +26,7 @@ impl Machine {
     /// `Usage` if the directory can't be examined.
     pub(super) fn inspect(dir: &Path) -> Result<Self, Failure> {
         let is_durable = !platform::is_in_memory(dir)
-            .map_err(|error| Failure::Usage(format!("{}: {error}", dir.display())))?;
+            .map_err(|error| Failure::usage(format!("{}: {error}", dir.display())))?;
         let machine = platform::describe_machine(dir);
         Ok(Self {
             cpu: machine.cpu.unwrap_or_else(|| std::env::consts::ARCH.to_owned()),

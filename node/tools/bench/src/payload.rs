@@ -1,12 +1,13 @@
 //! Encodes settlements as requests: one trait, with an implementation per encoding.
 
-use gridseal_client::{ApiRequest, Client, Error};
+use gridseal_client::{ApiRequest, Error};
 use hyper::body::Bytes;
 use ledger::base::canonical::Canonical as _;
 use ledger::model::roster::{RosterId, Row};
 use ledger::{Epoch, GramsCo2, RosterBatch, Settlement, Wh};
 use protocol::Call as _;
 use protocol::request::balancing::{AddRoster, AddSettlement, AddSettlements};
+use session::Session;
 
 use super::population::{Population, Slice};
 
@@ -62,7 +63,7 @@ impl Packed {
     ///
     /// # Errors
     /// As [`Client::call`], or if the cluster refuses.
-    async fn prepare(client: &Client, population: &Population, batch: usize) -> Result<Self, Error> {
+    async fn prepare(client: &Session, population: &Population, batch: usize) -> Result<Self, Error> {
         let size = (ROSTER / batch).max(1) * batch;
         let mut rosters = Vec::new();
         for first in (0..population.len()).step_by(size) {
@@ -142,7 +143,7 @@ pub(super) fn settlements(population: &Population, slice: &Slice) -> Vec<Settlem
 /// As [`Packed::prepare`].
 pub(super) async fn encoder(
     form: Encoding,
-    client: &Client,
+    client: &Session,
     population: &Population,
     batch: usize,
 ) -> Result<Box<dyn Encoder>, Error> {

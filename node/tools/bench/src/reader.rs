@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use causes::Failure;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use protocol::request::asset::Get;
+use session::Session;
 use tokio::time::{Instant, sleep_until};
 
 use super::latency::Latencies;
@@ -17,7 +18,7 @@ const AT_ONCE: usize = 64;
 /// Reads an asset from the nodes in turn, on a fixed schedule, so that a stall counts for every read that it
 /// delays.
 pub(super) async fn time_reads(
-    client: &Client,
+    client: &Session,
     asset: &str,
     is_local: bool,
     until: Instant,

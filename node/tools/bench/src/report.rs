@@ -166,13 +166,7 @@ pub(super) fn render(rows: &[Row]) -> String {
 
 /// Prefixes a failure with the name of its workload or experiment.
 pub(super) fn in_workload(name: &str, failure: Failure) -> Failure {
-    let text = format!("{name}: {failure}");
-    match failure {
-        Failure::Refused(_) => Failure::Refused(text),
-        Failure::Usage(_) => Failure::Usage(text),
-        Failure::Unavailable(_) => Failure::Unavailable(text),
-        Failure::Broken(_) => Failure::Broken(text),
-    }
+    failure.reworded(|why| format!("{name}: {why}"))
 }
 
 /// Rounds to a multiple of `1 / per_unit`. Non-finite numbers become 0, because JSON can't represent them.

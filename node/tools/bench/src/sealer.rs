@@ -4,10 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use causes::Failure;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use protocol::request::balancing::SealEpoch;
 use protocol::response::books::seal::EpochSealed;
 use serde::de::IgnoredAny;
+use session::Session;
 use session::poll::Poll;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
@@ -34,7 +35,7 @@ pub(super) struct Sealer {
 
 impl Sealer {
     /// Each epoch takes one request for each of the `parts`: what is under that asset, or all of it.
-    pub(super) fn start(client: Arc<Client>, parts: Vec<Option<String>>) -> Self {
+    pub(super) fn start(client: Arc<Session>, parts: Vec<Option<String>>) -> Self {
         let (epochs, mut complete) = mpsc::unbounded_channel();
         let (stop, mut stopped) = watch::channel(false);
         let (count, sealed) = watch::channel(0);
@@ -82,11 +83,11 @@ impl Sealer {
         let _ = self.stop.send(true);
         self.work
             .await
-            .map_err(|error| Failure::Broken(format!("the sealing client failed: {error}")))?
+            .map_err(|error| Failure::broken(format!("the sealing client failed: {error}")))?
     }
 }
 
-async fn seal(client: &Client, epoch: u64, under: Option<&str>) -> Result<EpochSealed<IgnoredAny>, Failure> {
+async fn seal(client: &Session, epoch: u64, under: Option<&str>) -> Result<EpochSealed<IgnoredAny>, Failure> {
     let mut body = SealEpoch::new(epoch).brief(true);
     body.under = under.map(str::to_owned);
     let key = format!("seal-{epoch}{}", under.unwrap_or_default());
@@ -98,16 +99,16 @@ async fn seal(client: &Client, epoch: u64, under: Option<&str>) -> Result<EpochS
     };
     match parsed {
         Ok(response) if response.held.is_empty() => Ok(response),
-        Ok(_) => Err(Failure::Broken(format!(
+        Ok(_) => Err(Failure::broken(format!(
             "epoch {epoch} could not be sealed completely"
         ))),
-        Err(error) => Err(Failure::Broken(format!("sealing epoch {epoch}: {error}"))),
+        Err(error) => Err(Failure::broken(format!("sealing epoch {epoch}: {error}"))),
     }
 }
 
 /// For each block, the time from its request until every node reports it as certified.
 async fn time_certificates(
-    client: &Client,
+    client: &Session,
     mut blocks: mpsc::UnboundedReceiver<(u64, Instant)>,
 ) -> Result<Latencies, Failure> {
     let mut times = Latencies::default();
@@ -119,18 +120,18 @@ async fn time_certificates(
 }
 
 /// Waits until every node reports a block as certified.
-pub(super) async fn certified_everywhere(client: &Client, block: u64) -> Result<(), Failure> {
+pub(super) async fn certified_everywhere(client: &Session, block: u64) -> Result<(), Failure> {
     let poll = Poll::new(POLL, TIMEOUT);
     let request = ApiRequest::get("/metrics");
     for node in 0..client.len() {
         loop {
-            let metrics = client.send(node, &request).await?.map_err(Failure::Unavailable)?;
+            let metrics = client.send(node, &request).await?.map_err(Failure::unavailable)?;
             let text = String::from_utf8_lossy(&metrics.body);
             if metric_value(&text, "gridseal_certified_index ") >= Some(block) {
                 break;
             }
             if !poll.again().await {
-                return Err(Failure::Broken(format!(
+                return Err(Failure::broken(format!(
                     "block {block} isn't certified on {} after {} s",
                     client.address(node),
                     TIMEOUT.as_secs()

@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use causes::Failure;
 use futures::future::try_join_all;
+use gridseal_client::ApiRequest;
 use gridseal_client::stream::StreamClient;
-use gridseal_client::{ApiRequest, Client};
 use protocol::Call;
 use protocol::request::{asset, contract};
 use raft::DiskWork;
+use session::Session;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::cluster::{Cluster, Setup};
@@ -48,7 +49,7 @@ impl Usage {
             at: Instant::now(),
             nodes: cluster.cpu_s()?,
             driver: platform::cpu_seconds(std::process::id())
-                .map_err(|error| Failure::Broken(format!("can't read the CPU time: {error}")))?,
+                .map_err(|error| Failure::broken(format!("can't read the CPU time: {error}")))?,
         })
     }
 }
@@ -152,11 +153,11 @@ pub(super) async fn run(setup: &Setup, workload: &Workload, rate: Option<u32>) -
 }
 
 /// Binary streams to a node.
-async fn streams(client: &Client, node: usize) -> Result<Vec<StreamClient>, Failure> {
+async fn streams(client: &Session, node: usize) -> Result<Vec<StreamClient>, Failure> {
     let mut streams = Vec::new();
     for _ in 0..STREAMS {
         let stream = StreamClient::connect(client.address(node)).await;
-        streams.push(stream.map_err(|error| Failure::Unavailable(error.to_string()))?);
+        streams.push(stream.map_err(|error| Failure::unavailable(error.to_string()))?);
     }
     Ok(streams)
 }
@@ -208,14 +209,14 @@ fn measured(workload: &Workload, (from, to): (Usage, Usage), sent: &LoadResult, 
 }
 
 /// Sets up rules, then contracts.
-pub(super) async fn prepare(client: &Client, population: &Population) -> Result<(), Failure> {
+pub(super) async fn prepare(client: &Session, population: &Population) -> Result<(), Failure> {
     let (assets, contracts) = population.prepare();
     send_batched(client, &assets, asset::UpsertMany).await?;
     send_batched(client, &contracts, contract::AddMany).await
 }
 
 async fn send_batched<Item: Clone, Batch: Call>(
-    client: &Client,
+    client: &Session,
     items: &[Item],
     batch: fn(Vec<Item>) -> Batch,
 ) -> Result<(), Failure> {

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use causes::{Failure, printed};
-use gridseal_client::Client;
 use protocol::request::cluster::Blocks;
 use protocol::response::books::audit::Block;
+use session::Session;
 use session::poll::Poll;
 use session::wait_notice::WaitNotice;
 
@@ -31,9 +31,9 @@ pub(super) struct Chain {
 ///
 /// # Errors
 /// `Broken` if two nodes have different blocks; `Unavailable` if certificates don't come.
-pub(super) async fn compare(client: &Client) -> Result<Chain, Failure> {
+pub(super) async fn compare(client: &Session) -> Result<Chain, Failure> {
     let poll = Poll::new(PAUSE, TIMEOUT);
-    let waiting = WaitNotice::new();
+    let waiting = WaitNotice::new(client.reporter());
     loop {
         let mut chains = Vec::new();
         for node in 0..client.len() {
@@ -50,7 +50,7 @@ pub(super) async fn compare(client: &Client) -> Result<Chain, Failure> {
             .map(|chain| chain.iter().filter(|block| block.certified).count())
             .collect();
         if !poll.again().await {
-            return Err(Failure::Unavailable(format!(
+            return Err(Failure::unavailable(format!(
                 "of {longest} blocks only {far:?} are certified on the nodes after {} s; `{status}` shows more",
                 TIMEOUT.as_secs(),
                 status = printed("status")
@@ -63,7 +63,7 @@ pub(super) async fn compare(client: &Client) -> Result<Chain, Failure> {
 }
 
 /// Reads all blocks from one node's local state.
-async fn read(client: &Client, node: usize) -> Result<Vec<Block>, Failure> {
+async fn read(client: &Session, node: usize) -> Result<Vec<Block>, Failure> {
     let mut chain: Vec<Block> = Vec::new();
     loop {
         let from = chain.last().map_or(0, |block| block.index + 1);
@@ -77,16 +77,16 @@ async fn read(client: &Client, node: usize) -> Result<Vec<Block>, Failure> {
     }
 }
 
-fn equal(client: &Client, chains: &[Vec<Block>]) -> Result<Chain, Failure> {
+fn equal(client: &Session, chains: &[Vec<Block>]) -> Result<Chain, Failure> {
     let Some(first) = chains.first() else {
-        return Err(Failure::Usage("there are no nodes".to_owned()));
+        return Err(Failure::usage("there are no nodes".to_owned()));
     };
     for (node, chain) in chains.iter().enumerate().skip(1) {
         for (ours, theirs) in first.iter().zip(chain) {
             if ours.digest != theirs.digest || ours.index != theirs.index {
                 let here = client.address(0);
                 let there = client.address(node);
-                return Err(Failure::Broken(format!(
+                return Err(Failure::broken(format!(
                     "{here} and {there} have different blocks: {} with {}, {} with {}",
                     ours.index, ours.digest, theirs.index, theirs.digest
                 )));
@@ -130,7 +130,10 @@ mod tests {
 
     #[test]
     fn equal_chains_are_summarised_and_a_differing_block_is_reported() {
-        let client = Client::new(["a:1".to_owned(), "b:2".to_owned()], Duration::ZERO);
+        let client = Session::new(
+            gridseal_client::Client::new(["a:1".to_owned(), "b:2".to_owned()], Duration::ZERO),
+            reporter::Reporter::silent(),
+        );
         let chain = vec![block(5, 0xaa, 3), block(9, 0xbb, 2), block(11, 0xcc, 0)];
         let same = equal(&client, &[chain.clone(), chain.clone()]).expect("they are equal");
         assert_eq!(

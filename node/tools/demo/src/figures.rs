@@ -13,11 +13,10 @@ use std::ops::Range;
 use causes::Failure;
 use formatting::decimal;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
-use gridseal_client::Client;
 use protocol::request::{balancing, contract};
 use protocol::response::Sum;
 use protocol::response::books::balance::AnyBalance;
-use terminal::progress::Progress;
+use session::Session;
 use terminal::{thousands, whole_kwh};
 
 use super::history;
@@ -75,9 +74,11 @@ struct Window {
 ///
 /// # Errors
 /// `Broken` naming the figure that does not fit.
-pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failure> {
+pub(super) async fn read(client: &Session, week: &Week) -> Result<Figures, Failure> {
     let mut figures = Figures::default();
-    let progress = Progress::new("quarter-hours read back", week.epochs.len() as u64);
+    let progress = client
+        .reporter()
+        .progress("quarter-hours read back", week.epochs.len() as u64);
     let windows = stream::iter(week.epochs.chunks(WINDOW).enumerate())
         .map(|(turn, rows)| window(client, turn, week, rows[0].0..rows[rows.len() - 1].0 + 1))
         .buffered(client.len())
@@ -137,7 +138,7 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
 /// What the street's contracts delivered outside the week, which their totals include: in live trading, and
 /// an earlier release's firm ones in every epoch that a user seals. `None` if there are too many such epochs
 /// to read.
-async fn traded_elsewhere(client: &Client, week: &Week) -> Result<Option<i64>, Failure> {
+async fn traded_elsewhere(client: &Session, week: &Week) -> Result<Option<i64>, Failure> {
     let all = history::epochs(client, 0, 0..u64::MAX).await?;
     let others: Vec<u64> = all
         .iter()
@@ -164,12 +165,12 @@ fn expect(what: &str, found: i64, expected: i64) -> Result<(), Failure> {
     if found == expected {
         return Ok(());
     }
-    Err(Failure::Broken(format!(
+    Err(Failure::broken(format!(
         "{what}: the ledger has {found} Wh, the other source {expected} Wh"
     )))
 }
 
-async fn window(client: &Client, turn: usize, week: &Week, epochs: Range<u64>) -> Result<Window, Failure> {
+async fn window(client: &Session, turn: usize, week: &Week, epochs: Range<u64>) -> Result<Window, Failure> {
     // The journals come first, because reading them puts the epochs into the node's cache.
     let crossings = stream::iter(epochs.clone())
         .map(|epoch| crossing(client, turn, epoch))
@@ -186,7 +187,7 @@ async fn window(client: &Client, turn: usize, week: &Week, epochs: Range<u64>) -
 
 /// What a meter consumed or produced in a window: Wh, and grams of CO2.
 async fn metered(
-    client: &Client,
+    client: &Session,
     turn: usize,
     meter: &Meter,
     epochs: &Range<u64>,
@@ -197,7 +198,7 @@ async fn metered(
     let mut producing = BTreeSet::new();
     for entry in series.iter().filter(|entry| epochs.contains(&entry.epoch)) {
         let (got, gave) = entry.got.zip(entry.gave).ok_or_else(|| {
-            Failure::Broken(format!(
+            Failure::broken(format!(
                 "the node gave no figures for {} in epoch {}",
                 meter.id, entry.epoch
             ))
@@ -215,7 +216,7 @@ async fn metered(
 
 /// The grams of CO2 in a plant's balances, from the first of these epochs to the last.
 async fn emitted(
-    client: &Client,
+    client: &Session,
     turn: usize,
     plant: &Meter,
     epochs: &BTreeSet<u64>,
@@ -234,7 +235,7 @@ async fn emitted(
         .sum()
 }
 
-async fn crossing(client: &Client, turn: usize, epoch: u64) -> Result<Crossing, Failure> {
+async fn crossing(client: &Session, turn: usize, epoch: u64) -> Result<Crossing, Failure> {
     let journal = client.fetch(turn, &balancing::Journal::new(GROUP, epoch)).await?;
     let statements = journal.statements.iter();
     Ok(statements.fold(Crossing::default(), |mut sum, statement| {
@@ -260,7 +261,7 @@ async fn crossing(client: &Client, turn: usize, epoch: u64) -> Result<Crossing, 
 
 fn exact(sum: Sum) -> Result<i64, Failure> {
     sum.exact()
-        .ok_or_else(|| Failure::Broken(format!("a total of {sum} is too large for the demonstration")))
+        .ok_or_else(|| Failure::broken(format!("a total of {sum} is too large for the demonstration")))
 }
 
 impl Figures {

@@ -3,16 +3,16 @@
 use std::ops::Range;
 
 use causes::Failure;
-use gridseal_client::Client;
 use protocol::request::balancing::Epochs;
 use protocol::response::books::epoch::EpochSummary;
+use session::Session;
 
 /// The largest page of epochs that a node returns.
 const PAGE: u64 = 1_000;
 
 /// The entries of `balancing.epochs` within a range, oldest first. A range may end at `u64::MAX`.
 pub(super) async fn epochs(
-    client: &Client,
+    client: &Session,
     node: usize,
     range: Range<u64>,
 ) -> Result<Vec<EpochSummary>, Failure> {

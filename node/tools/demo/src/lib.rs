@@ -19,8 +19,8 @@ mod week;
 
 use std::path::Path;
 
-use causes::Failure;
-use gridseal_client::Client;
+use causes::{Failure, Kind};
+use session::Session;
 use terminal::{errln, outln, thousands};
 use tokio::time::Instant;
 
@@ -34,7 +34,7 @@ pub use week::{Meter, Week};
 /// Returns the proof of one of its seals, or `None` if it was left out of a user's own ledger, which
 /// `is_forced` overrides.
 pub async fn run(
-    client: &Client,
+    client: &Session,
     data: &Path,
     epochs: Option<usize>,
     is_forced: bool,
@@ -102,11 +102,11 @@ pub async fn run(
     Ok(Some(proof))
 }
 
-async fn summary(client: &Client, week: &Week) -> Result<(), Failure> {
+async fn summary(client: &Session, week: &Week) -> Result<(), Failure> {
     let figures = match figures::read(client, week).await {
         // Automatic sealing may seal, between two reads, the one epoch that interrupted live trading left
         // open.
-        Err(Failure::Broken(_)) => figures::read(client, week).await?,
+        Err(failure) if failure.kind == Kind::Broken => figures::read(client, week).await?,
         figures => figures?,
     };
     outln!(

@@ -7,11 +7,12 @@
 
 use causes::Failure;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use protocol::request::{asset, balancing};
+use reporter::Progress;
+use session::Session;
 use session::ppas;
 use session::sealing::seal_epochs;
-use terminal::progress::Progress;
 
 use super::street::{self, GRID, GROUP, Street};
 use super::week::Week;
@@ -31,7 +32,7 @@ pub(super) struct Done {
 }
 
 /// Books assets and contracts, unless an earlier run has booked all of them.
-pub(super) async fn prepare(client: &Client, week: &Week, street: &Street) -> Result<(), Failure> {
+pub(super) async fn prepare(client: &Session, week: &Week, street: &Street) -> Result<(), Failure> {
     let group = client.find(0, &asset::Get::new(GROUP)).await?;
     if group.is_some_and(|group| street::is_set_up(&group)) {
         return Ok(());
@@ -76,8 +77,8 @@ pub(super) async fn prepare(client: &Client, week: &Week, street: &Street) -> Re
 }
 
 /// Settles and seals every epoch of the week that is not sealed yet.
-pub(super) async fn run(client: &Client, week: &Week) -> Result<Done, Failure> {
-    let progress = Progress::new("meter values", week.settlements());
+pub(super) async fn run(client: &Session, week: &Week) -> Result<Done, Failure> {
+    let progress = client.reporter().progress("meter values", week.settlements());
     let done = stream::iter(week.epochs.chunks(WINDOW).enumerate())
         .map(|(turn, rows)| window(client, turn, week, rows, &progress))
         .buffer_unordered(AT_ONCE)
@@ -94,7 +95,7 @@ pub(super) async fn run(client: &Client, week: &Week) -> Result<Done, Failure> {
 
 /// One window: settles it if its first journal is empty, then seals its open epochs.
 async fn window(
-    client: &Client,
+    client: &Session,
     turn: usize,
     week: &Week,
     rows: &[(u64, Vec<i64>)],
@@ -128,7 +129,7 @@ async fn window(
 
 /// Whether the window is booked. It is one atomic batch, so checking one settlement is enough.
 async fn booked(
-    client: &Client,
+    client: &Session,
     turn: usize,
     week: &Week,
     rows: &[(u64, Vec<i64>)],
@@ -142,7 +143,7 @@ async fn booked(
     Ok(journal.is_some_and(|journal| !journal.statements.is_empty()))
 }
 
-async fn settle(client: &Client, turn: usize, week: &Week, rows: &[(u64, Vec<i64>)]) -> Result<(), Failure> {
+async fn settle(client: &Session, turn: usize, week: &Week, rows: &[(u64, Vec<i64>)]) -> Result<(), Failure> {
     let batch: Vec<_> = rows
         .iter()
         .flat_map(|(epoch, readings)| street::settlements(week, *epoch, readings))
@@ -156,7 +157,7 @@ async fn settle(client: &Client, turn: usize, week: &Week, rows: &[(u64, Vec<i64
     if accepted as usize == many {
         Ok(())
     } else {
-        Err(Failure::Broken(format!(
+        Err(Failure::broken(format!(
             "{many} settlements were sent, but {accepted} were accepted"
         )))
     }

@@ -2,8 +2,8 @@
 //! from a ledger.
 
 use causes::Failure;
-use gridseal_client::Client;
 use protocol::request::{asset, balancing};
+use session::Session;
 
 use super::street::{self, GRID, GROUP};
 use super::tutorial;
@@ -13,14 +13,14 @@ use super::week::Week;
 const PAGE: usize = 1_000;
 
 /// Whether the demonstration has created its street.
-pub(super) async fn has_street(client: &Client, node: usize) -> Result<bool, Failure> {
+pub(super) async fn has_street(client: &Session, node: usize) -> Result<bool, Failure> {
     let group = client.find(node, &asset::Get::new(GROUP)).await?;
     Ok(group.is_some_and(|group| street::is_set_up(&group)))
 }
 
 /// The number of the week's epochs that an earlier demonstration has booked; `None` if the ledger lacks the
 /// street.
-pub async fn booked_epochs(client: &Client) -> Result<Option<usize>, Failure> {
+pub async fn booked_epochs(client: &Session) -> Result<Option<usize>, Failure> {
     if !has_street(client, 0).await? {
         return Ok(None);
     }
@@ -50,7 +50,7 @@ pub async fn booked_epochs(client: &Client) -> Result<Option<usize>, Failure> {
 
 /// An example of the user's data in a ledger that doesn't have the street. An asset such as `grid` or
 /// `seller1` proves nothing either way, because users choose these names too.
-pub(super) async fn find(client: &Client, node: usize) -> Result<Option<String>, Failure> {
+pub(super) async fn find(client: &Session, node: usize) -> Result<Option<String>, Failure> {
     if has_street(client, node).await? {
         return Ok(None);
     }

@@ -3,8 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use causes::Failure;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use protocol::request::balancing::Proof;
+use session::Session;
 
 use super::street::Street;
 use super::week::Week;
@@ -22,7 +23,7 @@ pub struct SavedProof {
 
 /// Saves the proof for the household with the most contracts, in the quarter-hour with the most sun.
 pub(super) async fn run(
-    client: &Client,
+    client: &Session,
     week: &Week,
     street: &Street,
     data: &Path,
@@ -44,14 +45,14 @@ pub(super) async fn run(
         .iter()
         .map(|&owner| street.households[owner].as_str())
         .max_by_key(|house| sells(house))
-        .ok_or_else(|| Failure::Broken("no household owns a plant".to_owned()))?;
+        .ok_or_else(|| Failure::broken("no household owns a plant".to_owned()))?;
 
     let ask = ApiRequest::of(&Proof::new(seller, noon));
     // The proof is saved as the node sent it.
     let proof = client.call(1, &ask).await?.ok(&ask.action)?;
     let file = data.join("proof.json");
     std::fs::write(&file, format!("{proof:#}\n"))
-        .map_err(|error| Failure::Broken(format!("{}: {error}", file.display())))?;
+        .map_err(|error| Failure::broken(format!("{}: {error}", file.display())))?;
     Ok(SavedProof {
         what: format!("{seller} in epoch {noon}"),
         text: proof.to_string(),

@@ -3,11 +3,12 @@
 //! These are the calls that any EAF client would make. Running them again changes nothing.
 
 use causes::Failure;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use protocol::request::asset::{Rule, Upsert};
 use protocol::request::balancing::{AddSettlement, IsSealed, Journal, Seal};
 use protocol::request::contract;
 use protocol::response::books::statement::Booking;
+use session::Session;
 
 /// The lesson's epoch.
 pub(super) const EPOCH: u64 = 1337;
@@ -15,7 +16,7 @@ pub(super) const EPOCH: u64 = 1337;
 pub(super) const ASSETS: [&str; 4] = ["production1", "seller1", "bigbalancer", "buyer1"];
 
 /// Runs the lesson, or what is missing of it, and returns its statements in booking order, one line each.
-pub(super) async fn run(client: &Client) -> Result<Vec<String>, Failure> {
+pub(super) async fn run(client: &Session) -> Result<Vec<String>, Failure> {
     // The value is booked last. Once it is there, sending the rules again could only undo a user's edits.
     if statements(client, "production1").await?.is_empty() {
         book(client).await?;
@@ -34,7 +35,7 @@ pub(super) async fn run(client: &Client) -> Result<Vec<String>, Failure> {
     Ok(statements(client, "seller1").await?.iter().map(line).collect())
 }
 
-async fn book(client: &Client) -> Result<(), Failure> {
+async fn book(client: &Session) -> Result<(), Failure> {
     for (asset, rule) in [
         ("production1", Rule::delivers_to("seller1")),
         ("seller1", Rule::both("bigbalancer")),
@@ -62,7 +63,7 @@ async fn book(client: &Client) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn statements(client: &Client, asset: &str) -> Result<Vec<Booking>, Failure> {
+async fn statements(client: &Session, asset: &str) -> Result<Vec<Booking>, Failure> {
     let journal = client.find(0, &Journal::new(asset, EPOCH)).await?;
     Ok(journal.map(|journal| journal.statements).unwrap_or_default())
 }

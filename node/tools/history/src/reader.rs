@@ -8,16 +8,17 @@ use admin::disk_source;
 use admin::local_nodes::readable;
 use causes::{Failure, at};
 use config::Archiving;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use ledger::crypto::jws::base64url_decode;
 use ledger::{Applied, Digest, Entry, Genesis, Ledger};
 use protocol::request;
 use protocol::response::books::audit::{Block, LogChunk};
+use reporter::Reporter;
 use server::audit::record::{self, Record};
 use server::audit::replay::Replay;
 use server::cluster::disk_log;
+use session::Session;
 use session::idempotency;
-use terminal::progress::Progress;
 
 /// A record that has just been replayed.
 pub struct Step<'a> {
@@ -72,7 +73,7 @@ impl Reader {
 
     /// Returns the newest certified block according to each node, so that no single one can serve a history
     /// of its own.
-    pub async fn read_nodes(&mut self, client: &Client, visit: &mut Visitor<'_>) -> Result<Claims, Failure> {
+    pub async fn read_nodes(&mut self, client: &Session, visit: &mut Visitor<'_>) -> Result<Claims, Failure> {
         let statuses = Vec::from_iter(readable(
             client.fetch_all(&request::cluster::Status::new()).await?,
         )?);
@@ -102,13 +103,13 @@ impl Reader {
     /// through a log of several chunks.
     pub async fn catch_up(
         &mut self,
-        client: &Client,
+        client: &Session,
         mut node: usize,
         last_index: Option<u64>,
         visit: &mut Visitor<'_>,
     ) -> Result<Claims, Failure> {
         // A malformed chunk fails the audit, like a damaged one.
-        let malformed = || Failure::Refused("a node's response to audit.log is malformed".to_owned());
+        let malformed = || Failure::refused("a node's response to audit.log is malformed".to_owned());
         let mut progress = None;
         let certified = loop {
             let ask = ApiRequest::of(&request::audit::Log::new(self.chunk));
@@ -120,7 +121,8 @@ impl Reader {
             let chunk: LogChunk =
                 serde_json::from_value(response.ok(&ask.action)?).map_err(|_| malformed())?;
             if progress.is_none() && !chunk.last {
-                progress = last_index.map(|last| Progress::new("log entries", last.saturating_add(1)));
+                progress =
+                    last_index.map(|last| client.reporter().progress("log entries", last.saturating_add(1)));
             }
 
             let before = self.next;
@@ -158,13 +160,18 @@ impl Reader {
     }
 
     /// Returns the newest certified block according to the disk's snapshot.
-    pub async fn read_disk(&mut self, from: &Path, visit: &mut Visitor<'_>) -> Result<Claims, Failure> {
+    pub async fn read_disk(
+        &mut self,
+        from: &Path,
+        reporter: &Reporter,
+        visit: &mut Visitor<'_>,
+    ) -> Result<Claims, Failure> {
         let (path, image) = disk_source::open(from, &self.genesis).await?;
         let (kept, certified) = disk_log::read(&image).await.map_err(at(&path))?;
         let tail: Vec<_> = kept.tail_chunks().collect::<Result<_, _>>().map_err(at(&path))?;
 
         let chunks = kept.chunks.len() + tail.len();
-        let progress = (chunks > 1).then(|| Progress::new("chunks of the log", chunks as u64));
+        let progress = (chunks > 1).then(|| reporter.progress("chunks of the log", chunks as u64));
         let mut take = |content: &[u8]| -> Result<(), Failure> {
             self.take(content, false, visit)?;
             if let Some(progress) = &progress {
@@ -173,7 +180,7 @@ impl Reader {
             Ok(())
         };
         for chunk in &kept.chunks {
-            let unreadable = |error| Failure::Refused(format!("{}: {}: {error}", path.display(), chunk.name));
+            let unreadable = |error| Failure::refused(format!("{}: {}: {error}", path.display(), chunk.name));
             take(&image.attachment(chunk).await.map_err(unreadable)?)?;
         }
         for content in tail {
@@ -188,7 +195,7 @@ impl Reader {
 
     fn take(&mut self, chunk: &[u8], is_growing: bool, visit: &mut Visitor<'_>) -> Result<(), Failure> {
         let damaged =
-            |error| Failure::Refused(format!("chunk {} of the log is damaged: {error}", self.chunk));
+            |error| Failure::refused(format!("chunk {} of the log is damaged: {error}", self.chunk));
         let mut records = record::unpack(chunk).map_err(damaged)?;
 
         let known = self.count_known(&records)?;
@@ -222,7 +229,7 @@ impl Reader {
             return Ok(records.len());
         };
         if records[place] != *last {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "the log no longer has entry {} as it was read before",
                 last.0
             )));
@@ -265,7 +272,7 @@ pub async fn check_files(from: &Path, genesis: &Genesis) -> Result<usize, Failur
     if damaged.is_empty() {
         return Ok(files.len());
     }
-    Err(Failure::Refused(format!(
+    Err(Failure::refused(format!(
         "the audit failed: {} has damaged files, so no cluster can be recovered from it:{damaged}\nCopy them from a node or another \
              backup, or take a new backup",
         path.display()

@@ -42,7 +42,7 @@ impl Overrides {
         let joint = identity.genesis.is_joint();
         if joint && self.peer_tls.is_some_and(|mode| mode != PeerTlsMode::Required) {
             let why = "--peer-tls: a jointly founded cluster always requires TLS";
-            return Err(Failure::Usage(why.to_owned()));
+            return Err(Failure::usage(why.to_owned()));
         }
         let peers = self.peer_tls.or(tls.peers);
         let peers = peers.unwrap_or_else(|| cluster.default_peer_tls());
@@ -72,7 +72,7 @@ impl Overrides {
             }
             if open.is_empty() {
                 let checked = check_scheme(member, files.is_some());
-                checked.map_err(|why| Failure::Usage(format!("{}: {why}", cluster.source)))?;
+                checked.map_err(|why| Failure::usage(format!("{}: {why}", cluster.source)))?;
             }
         }
         openness::check(cluster, open, "the node was not started")?;
@@ -84,7 +84,7 @@ impl Overrides {
             pinned: tls.pinned,
             generation_keys: load_generation_keys(data, &identity.genesis)?,
             spare_keys: (joint || peers != PeerTlsMode::Off).then(|| watch_key_files(key_file)),
-            https: https.map_err(Failure::Usage)?,
+            https: https.map_err(Failure::usage)?,
         };
         Ok((encryption, files))
     }

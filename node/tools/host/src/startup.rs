@@ -18,7 +18,7 @@ pub async fn start(
     seams: Seams,
     disk: &Path,
 ) -> Result<server::start::Node, Failure> {
-    let unusable = |error: std::io::Error| Failure::Broken(format!("{}: {error}", disk.display()));
+    let unusable = |error: std::io::Error| Failure::broken(format!("{}: {error}", disk.display()));
     if let Some(state) = disk_location::detect_copy(disk, config.genesis.development).map_err(unusable)? {
         restored::mark(Arc::clone(&seams.disk), state)
             .await
@@ -43,19 +43,19 @@ pub fn is_unused(disk: &Path) -> bool {
 fn not_started(error: &StartError, directory: &Path) -> Failure {
     let why = error.message().printed();
     match error {
-        StartError::Raft(raft::StartError::Locked(_)) => Failure::Usage(format!(
+        StartError::Raft(raft::StartError::Locked(_)) => Failure::usage(format!(
             "{}: another process runs this node; stop it first, or use another directory with --data DIR",
             directory.display()
         )),
-        StartError::LostDisk(_) => Failure::Usage(format!("{}: {why}", directory.display())),
-        StartError::OtherGeneration { found, expected } if found > expected => Failure::Usage(format!(
+        StartError::LostDisk(_) => Failure::usage(format!("{}: {why}", directory.display())),
+        StartError::OtherGeneration { found, expected } if found > expected => Failure::usage(format!(
             "{}: the disk belongs to generation {found} of the cluster; copy the generation.json that `{recover}` wrote into the data directory",
             directory.display(),
             recover = printed("recover")
         )),
         StartError::OtherGeneration { .. } => {
             let disk = quoted(&directory.display().to_string());
-            Failure::Usage(format!(
+            Failure::usage(format!(
                 "{}: {error}. Move it away, and the node gets the recovered ledger from the others: mv {disk} {disk}.old",
                 directory.display()
             ))
@@ -68,9 +68,9 @@ fn not_started(error: &StartError, directory: &Path) -> Failure {
         | StartError::MissingFounder { .. }
         | StartError::Listen { .. }
         | StartError::Raft(raft::StartError::Listen { .. } | raft::StartError::Config(_)) => {
-            Failure::Usage(why)
+            Failure::usage(why)
         }
-        _ => Failure::Broken(why),
+        _ => Failure::broken(why),
     }
 }
 
@@ -82,7 +82,7 @@ fn is_foreign(error: &std::io::Error) -> bool {
 
 fn unbindable(error: &StartError, option: &str, address: &str) -> Failure {
     let port = address.rsplit(':').next().unwrap_or_default();
-    Failure::Usage(format!(
+    Failure::usage(format!(
         "{error}. If others reach this host at an address that isn't its own, as behind NAT, set {option} = \"0.0.0.0:{port}\" in this \
          node's [[node]] section of the cluster file. The options are bind_api for the API and bind_peer for the peers"
     ))

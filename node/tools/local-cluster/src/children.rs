@@ -83,7 +83,7 @@ impl Children {
                 None => std::future::pending().await,
             }
         }
-        Failure::Broken(last)
+        Failure::broken(last)
     }
 
     /// Stops every node gracefully; kills those that don't within 15 s.
@@ -95,7 +95,7 @@ impl Children {
 }
 
 fn broken(spec: &NodeSpec, error: &io::Error) -> Failure {
-    Failure::Broken(format!("node {} can't be started: {error}", spec.id))
+    Failure::broken(format!("node {} can't be started: {error}", spec.id))
 }
 
 /// Renames the previous run's log to `log.old`.

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use causes::Failure;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
+use session::Session;
 use session::leader;
 use session::poll::Poll;
 use session::wait_notice::WaitNotice;
@@ -18,8 +19,8 @@ const READY: Duration = Duration::from_secs(60);
 const REMOVED: Duration = Duration::from_secs(3);
 
 /// Waits until a majority is ready, warns if a node isn't, and returns the ready nodes' positions.
-pub async fn majority(client: &Client, ids: &[u64], may_time_out: bool) -> Result<Vec<usize>, Failure> {
-    let waiting = WaitNotice::new();
+pub async fn majority(client: &Session, ids: &[u64], may_time_out: bool) -> Result<Vec<usize>, Failure> {
+    let waiting = WaitNotice::new(client.reporter());
     loop {
         let (ready, late) = readiness(client, ids, &waiting).await?;
         warn_of_unlisted_voters(client, ids).await;
@@ -30,7 +31,10 @@ pub async fn majority(client: &Client, ids: &[u64], may_time_out: bool) -> Resul
                 }
             }
             Some(late) => {
-                errln!("{late}. Continuing without it.");
+                client.reporter().note(
+                    late.reworded(|why| format!("{why}. Continuing without it."))
+                        .message,
+                );
                 return Ok(ready);
             }
             None => return Ok(ready),
@@ -39,8 +43,8 @@ pub async fn majority(client: &Client, ids: &[u64], may_time_out: bool) -> Resul
 }
 
 /// Waits until every node says that it is ready.
-pub async fn ready(client: &Client) -> Result<(), Failure> {
-    match readiness(client, &[], &WaitNotice::new()).await? {
+pub async fn ready(client: &Session) -> Result<(), Failure> {
+    match readiness(client, &[], &WaitNotice::new(client.reporter())).await? {
         (_, Some(late)) => Err(late),
         (_, None) => Ok(()),
     }
@@ -49,7 +53,7 @@ pub async fn ready(client: &Client) -> Result<(), Failure> {
 /// Returns the positions of the nodes that become ready in time, and the error of the first that doesn't.
 /// `ids` are the nodes' ids in the client's order; those that aren't members are skipped.
 async fn readiness(
-    client: &Client,
+    client: &Session,
     ids: &[u64],
     waiting: &WaitNotice,
 ) -> Result<(Vec<usize>, Option<Failure>), Failure> {
@@ -74,13 +78,13 @@ async fn readiness(
                 Ok(answer) => format!("{} answers {} {}", answer.node, answer.status, answer.body),
                 Err(silence) => silence,
             };
-            waiting.on(&format!("a node is not ready: {said}"));
+            waiting.on(format!("a node is not ready: {said}"));
             if !poll.again().await {
                 let message = format!(
                     "not ready after {} s: {said}; see the nodes' logs",
                     READY.as_secs()
                 );
-                late.get_or_insert(Failure::Unavailable(message));
+                late.get_or_insert(Failure::unavailable(message));
                 break;
             }
         }
@@ -89,7 +93,7 @@ async fn readiness(
 }
 
 /// Warns if the cluster has voters besides the nodes `ids` of the cluster file.
-async fn warn_of_unlisted_voters(client: &Client, ids: &[u64]) {
+async fn warn_of_unlisted_voters(client: &Session, ids: &[u64]) {
     // If no node responds, the caller reports that.
     let Ok(view) = leader::best_view(client).await else {
         return;
@@ -113,7 +117,7 @@ async fn warn_of_unlisted_voters(client: &Client, ids: &[u64]) {
 }
 
 /// Whether a ready node reports that node `id` is not a member.
-async fn is_removed(client: &Client, id: u64) -> Result<bool, Failure> {
+async fn is_removed(client: &Session, id: u64) -> Result<bool, Failure> {
     let statuses = leader::views(client)
         .await?
         .into_iter()

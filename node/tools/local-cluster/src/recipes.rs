@@ -11,7 +11,7 @@ use crate::NodeSpec;
 /// The command lines of a cluster's nodes. `file` is the cluster file, unless the built-in one is used.
 pub fn recipes(cluster: &Cluster, file: Option<&Path>, data: &Path) -> Result<Vec<NodeSpec>, Failure> {
     let program = std::env::current_exe()
-        .map_err(|error| Failure::Broken(format!("can't determine the path of this program: {error}")))?;
+        .map_err(|error| Failure::broken(format!("can't determine the path of this program: {error}")))?;
     let recipe = |id: u64| {
         let mut arguments: Vec<OsString> = vec!["node".into(), "--id".into(), id.to_string().into()];
         if let Some(file) = file {

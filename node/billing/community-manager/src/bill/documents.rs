@@ -7,12 +7,11 @@ use proofs::bill::invoice::{self, Letterhead};
 use protocol::request::cluster;
 use protocol::response::books::run::BillingRun;
 use serde_json::json;
-use terminal::progress::Progress;
 
 use super::folder::{self, Staging};
 use super::letterheads::Letterheads;
 use super::run::{self, Requests};
-use crate::session::Session;
+use crate::deployment::Deployment;
 
 fn write_tables(
     staging: &Staging,
@@ -24,12 +23,12 @@ fn write_tables(
 }
 
 /// Writes the pages and tables of a run that isn't recorded.
-pub fn write_draft(session: &Session, run: &BillingRun, staging: &Staging) -> Result<(), Failure> {
-    let letterheads = Letterheads::new(&session.operation, None);
+pub fn write_draft(deployment: &Deployment, run: &BillingRun, staging: &Staging) -> Result<(), Failure> {
+    let letterheads = Letterheads::new(&deployment.operation, None);
     let mut rows = Vec::new();
     for invoice in &run.invoices {
         let letterhead = letterheads.of(invoice);
-        let page = invoice::draft_html(invoice, session.ids.name(), &letterhead);
+        let page = invoice::draft_html(invoice, deployment.ids.name(), &letterhead);
         staging.write(&format!("{}{}.html", folder::DRAFT, folder::stem(invoice)), &page)?;
         rows.push((invoice.clone(), letterhead));
     }
@@ -38,24 +37,25 @@ pub fn write_draft(session: &Session, run: &BillingRun, staging: &Staging) -> Re
 
 /// Fetches the proofs page by page, and writes only what they prove.
 pub async fn write_recorded(
-    session: &Session,
+    deployment: &Deployment,
     requests: &mut Requests<'_>,
     run: &BillingRun,
     staging: &Staging,
 ) -> Result<(), Failure> {
-    let genesis = session.client.fetch(0, &cluster::Genesis::new()).await?;
+    let genesis = deployment.client.fetch(0, &cluster::Genesis::new()).await?;
     let genesis = identity::parse_genesis(&json!(genesis).to_string())
-        .map_err(|why| Failure::Broken(format!("the node's genesis: {why}")))?;
+        .map_err(|why| Failure::broken(format!("the node's genesis: {why}")))?;
     let recorded = requests.recorded().await?;
-    let letterheads = Letterheads::new(&session.operation, recorded.as_ref());
+    let letterheads = Letterheads::new(&deployment.operation, recorded.as_ref());
     let mut rows = Vec::new();
     let count = run.invoices.len() as u64;
-    let progress = (run.invoices.len() > run::PAGE).then(|| Progress::new("invoices", count));
+    let progress =
+        (run.invoices.len() > run::PAGE).then(|| deployment.client.reporter().progress("invoices", count));
     for invoices in run.invoices.chunks(run::PAGE) {
         let mut proofs = requests.proofs(rows.len()).await?.into_iter();
         for invoice in invoices {
             let invalid = |why: &dyn std::fmt::Display| {
-                Failure::Refused(format!("the proof of invoice {}: {why}", invoice.number))
+                Failure::refused(format!("the proof of invoice {}: {why}", invoice.number))
             };
             let proof = proofs
                 .next()

@@ -3,20 +3,20 @@
 use std::time::Duration;
 
 use ::community::{Invoice, Month, Proof};
-use causes::{Accepted, Failure, complete, printed};
+use causes::{Accepted, Failure, Kind, complete, printed};
 use gridseal_client::{ApiRequest, Error};
 use protocol::Call;
 use protocol::request::community;
 use protocol::response::books::community::{ListedRun, RecordedRuns};
 use protocol::response::books::run::{BillingRun, MISSING_VALUES, Polled};
+use reporter::Progress;
 use serde::de::DeserializeOwned;
 use session::poll::Poll;
 use session::wait_notice::WaitNotice;
 use session::{idempotency, sealing};
-use terminal::progress::Progress;
 use terminal::text;
 
-use crate::session::Session;
+use crate::deployment::Deployment;
 
 /// The pause between two requests for a run that awaits certificates or voters.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -27,16 +27,16 @@ pub(crate) const PAGE: usize = 50;
 
 /// The requests about one month. They stay with the node that answered last, which has computed the run.
 pub struct Requests<'a> {
-    session: &'a Session,
+    deployment: &'a Deployment,
     month: Month,
     node: usize,
 }
 
 impl<'a> Requests<'a> {
     /// Starts with the client's first node.
-    pub fn new(session: &'a Session, month: Month) -> Self {
+    pub fn new(deployment: &'a Deployment, month: Month) -> Self {
         Self {
-            session,
+            deployment,
             month,
             node: 0,
         }
@@ -50,8 +50,8 @@ impl<'a> Requests<'a> {
 
     /// The recorded runs of all months.
     pub async fn all_recorded(&self) -> Result<Vec<ListedRun>, Failure> {
-        let request = ApiRequest::of(&community::Runs::new(self.session.ids.community()));
-        let response = self.session.client.call(self.node, &request).await?;
+        let request = ApiRequest::of(&community::Runs::new(self.deployment.ids.community()));
+        let response = self.deployment.client.call(self.node, &request).await?;
         // The community has no terms in the ledger yet.
         if response.code() == "cannot_bill" {
             return Ok(Vec::new());
@@ -67,7 +67,7 @@ impl<'a> Requests<'a> {
 
     /// The request for a draft, or for the recorded run.
     pub fn run_request(&self) -> community::Run {
-        community::Run::new(self.session.ids.community(), self.month)
+        community::Run::new(self.deployment.ids.community(), self.month)
     }
 
     /// The request for a final run that accepts these causes.
@@ -88,7 +88,7 @@ impl<'a> Requests<'a> {
     /// voters.
     pub async fn run(&mut self, request: &community::Run, timeout: Duration) -> Result<BillingRun, Failure> {
         let mut poll = None;
-        let notice = WaitNotice::new();
+        let notice = WaitNotice::new(self.deployment.client.reporter());
         loop {
             let run = self.compute(request).await?;
             let unsealed = run.completeness.unsealed.iter();
@@ -105,7 +105,9 @@ impl<'a> Requests<'a> {
             if poll.is_none() {
                 match self.seal(&unsealed).await {
                     // This key may lack the right to seal, so wait for automatic sealing.
-                    Err(Failure::Refused(why)) => text::note(&format!("warning: {why}")),
+                    Err(failure) if failure.kind == Kind::Refused => {
+                        text::note(&format!("warning: {}", failure.message.printed()))
+                    }
                     other => other?,
                 }
             }
@@ -114,7 +116,7 @@ impl<'a> Requests<'a> {
                 .again()
                 .await
             {
-                return Err(Failure::Unavailable(format!(
+                return Err(Failure::unavailable(format!(
                     "nothing was billed: {why}; see `{}`, and try again once the month is sealed",
                     printed("status")
                 )));
@@ -125,9 +127,13 @@ impl<'a> Requests<'a> {
 
     async fn seal(&self, epochs: &[u64]) -> Result<(), Failure> {
         let key = idempotency::random_key()?;
-        let progress = Progress::new("quarter-hours sealed", epochs.len() as u64);
+        let progress = self
+            .deployment
+            .client
+            .reporter()
+            .progress("quarter-hours sealed", epochs.len() as u64);
         for batch in epochs.chunks(BATCH) {
-            let sealed = sealing::seal_epochs(&self.session.client, self.node, batch, &key).await;
+            let sealed = sealing::seal_epochs(&self.deployment.client, self.node, batch, &key).await;
             sealed.inspect_err(|_| progress.finish())?;
             progress.add(batch.len() as u64);
         }
@@ -138,8 +144,8 @@ impl<'a> Requests<'a> {
     /// Records a signed run. Retries are idempotent, so a conflict means that someone else has changed the
     /// records.
     pub async fn record(&self, record: &str) -> Result<(), Failure> {
-        let request = community::Record::new(self.session.ids.community(), record);
-        self.session
+        let request = community::Record::new(self.deployment.ids.community(), record);
+        self.deployment
             .client
             .write(self.node, &request, idempotency::random_key()?)
             .await?;
@@ -148,7 +154,7 @@ impl<'a> Requests<'a> {
 
     /// Up to [`PAGE`] proofs of the recorded run.
     pub(crate) async fn proofs(&mut self, offset: usize) -> Result<Vec<Proof>, Failure> {
-        let request = community::Proofs::new(self.session.ids.community(), self.month);
+        let request = community::Proofs::new(self.deployment.ids.community(), self.month);
         Ok(self.compute(&request.offset(offset).limit(PAGE)).await?.proofs)
     }
 
@@ -157,11 +163,11 @@ impl<'a> Requests<'a> {
         &mut self,
         request: &impl Call<Response = Polled<T>>,
     ) -> Result<T, Failure> {
-        let client = &self.session.client;
+        let client = &self.deployment.client;
         let request = ApiRequest::of(request);
         let mut progress = None;
         let mut shown = 0;
-        let notice = WaitNotice::new();
+        let notice = WaitNotice::new(self.deployment.client.reporter());
         let result = loop {
             let body = client.call(self.node, &request).await.and_then(|response| {
                 self.node = (0..client.len())
@@ -170,8 +176,8 @@ impl<'a> Requests<'a> {
                 match response.code() {
                     "cannot_bill" => Err(Error::Refused(format!(
                         "{}: {}",
-                        self.session.file.display(),
-                        response.printed_message()
+                        self.deployment.file.display(),
+                        response.reason().printed()
                     ))),
                     _ => response.parse::<Polled<T>>(&request.action),
                 }
@@ -185,7 +191,7 @@ impl<'a> Requests<'a> {
             };
             if done > shown {
                 progress
-                    .get_or_insert_with(|| Progress::new("quarter-hours", total))
+                    .get_or_insert_with(|| self.deployment.client.reporter().progress("quarter-hours", total))
                     .add(done - shown);
                 shown = done;
             } else {

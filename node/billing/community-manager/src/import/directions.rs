@@ -98,7 +98,7 @@ impl<'a> Directions<'a> {
             }
             return Ok(());
         }
-        Err(Failure::Usage(format!(
+        Err(Failure::usage(format!(
             "{}; nothing was booked. If the file is misread, move it to an entry of its own in `files`, with a layout from \
              `{save}` (or --flow drawn). If it is right, declare the meter as {{ id = \"…\", direction = \"drawn\" }} \
              (or \"fed-in\", \"both\", \"net\")",

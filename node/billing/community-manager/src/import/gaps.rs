@@ -6,14 +6,14 @@ use std::ops::Range;
 
 use community::Terms;
 use community::layout::Ids;
-use gridseal_client::Client;
 use jiff::civil::Date;
 use protocol::request::community::Completeness;
+use session::Session;
 
 /// By meter: the whole days that lack values, in the months of a period. `None` if the node doesn't tell this
 /// key.
 pub(crate) async fn in_ledger(
-    client: &Client,
+    client: &Session,
     ids: &Ids,
     terms: &Terms,
     period: &Range<u64>,

@@ -12,10 +12,11 @@ use std::sync::Arc;
 use causes::{Failure, printed};
 use community::layout::Ids;
 use formatting::abridged_list;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use import::tidy;
 use meters::EPOCH_SECONDS;
 use protocol::request::cluster::Genesis;
+use session::Session;
 use session::seal_right::Sealer;
 use study::Operation;
 use terminal::text;
@@ -34,7 +35,7 @@ pub struct Community<'a> {
     /// Its ids in the ledger.
     pub ids: &'a Ids,
     /// A client of its cluster.
-    pub client: &'a Client,
+    pub client: &'a Session,
 }
 
 /// By meter: the epochs in which it is a member's.
@@ -101,7 +102,7 @@ impl Community<'_> {
             let asset = self
                 .ids
                 .meter(&tidy(meter))
-                .map_err(|error| Failure::Usage(error.to_string()))?;
+                .map_err(|error| Failure::usage(error.to_string()))?;
             assets.insert((*meter).into(), asset.as_str().into());
         }
         let new = lookup::new_meters(self.client, assets.values().map(|id| &**id)).await?;
@@ -111,7 +112,7 @@ impl Community<'_> {
             .filter(|meter| new.contains(&&*assets[*meter]))
             .collect();
         if !new.is_empty() {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "the cluster lacks these meters of {}: {}; nothing was booked. Run `{community_apply}` first",
                 self.file.display(),
                 abridged_list(&new, NAMED),
@@ -137,7 +138,7 @@ pub fn sealed_before(sealer: Sealer, now: u64) -> Result<u64, Failure> {
     match sealer {
         Sealer::Client => Ok(now),
         Sealer::Nodes { grace } => Ok(now.saturating_sub(grace)),
-        Sealer::Nobody => Err(Failure::Refused(
+        Sealer::Nobody => Err(Failure::refused(
             "nobody would seal these values, so nothing was booked. The admins can turn on automatic sealing with \
              `access.setSealPolicy`, or grant this key the role `operator` on `*`"
                 .to_owned(),
@@ -146,10 +147,10 @@ pub fn sealed_before(sealer: Sealer, now: u64) -> Result<u64, Failure> {
 }
 
 /// The current epoch according to the ledger's time.
-pub async fn current_epoch(client: &Client) -> Result<u64, Failure> {
+pub async fn current_epoch(client: &Session) -> Result<u64, Failure> {
     let answer = client.call(0, &ApiRequest::of(&Genesis::new())).await?;
     let now = answer
         .now
-        .ok_or_else(|| Failure::Broken("the node's answer lacks the ledger's time".to_owned()))?;
+        .ok_or_else(|| Failure::broken("the node's answer lacks the ledger's time".to_owned()))?;
     Ok(now / (EPOCH_SECONDS.unsigned_abs() * 1_000))
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use causes::printed;
+use causes::Command;
 use futures::future::BoxFuture;
 use hyper::Uri;
 use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
@@ -137,7 +137,7 @@ fn explain(error: io::Error) -> io::Error {
             &format!(
                 "the certificate's issuer is not trusted; name its certificate with --ca FILE, or as tls.ca in the cluster file. \
                  If the node has a new certificate, get the current certificates.pem, or run `{}` with its new card",
-                printed("member add")
+                Command::new("member add")
             )
         }
         Some(InvalidCertificate(CertificateError::Other(other)))

@@ -12,7 +12,7 @@ mod seal_plan;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use causes::printed;
+use causes::Command;
 use ed25519_dalek::SigningKey;
 use ledger::base::canonical::Canonical as _;
 use ledger::log::envelope::LIFETIME_MS;
@@ -362,7 +362,7 @@ impl Exchange<'_> {
             Some(code @ ("expired" | "not_after_too_far")) if !state.may_have_taken_effect() => {
                 Err(Error::Refused(format!(
                     "{code}: this machine's clock and the ledger's time differ by more than seven minutes; check both with `{}`",
-                    printed("status")
+                    Command::new("status")
                 )))
             }
             _ => Ok(reply),

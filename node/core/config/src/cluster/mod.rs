@@ -348,9 +348,9 @@ impl Cluster {
     }
 }
 
-impl From<ConfigError> for causes::Failure {
-    fn from(error: ConfigError) -> Self {
-        Self::Usage(error.to_string())
+impl causes::Explain for ConfigError {
+    fn explain(&self) -> causes::Failure {
+        causes::Failure::usage(self.to_string())
     }
 }
 

@@ -376,9 +376,9 @@ fn wrong_key(path: PathBuf, role: String, found: &SigningKey, expected: &PublicK
     }
 }
 
-impl From<IdentityError> for causes::Failure {
-    fn from(error: IdentityError) -> Self {
-        Self::Usage(error.to_string())
+impl causes::Explain for IdentityError {
+    fn explain(&self) -> causes::Failure {
+        causes::Failure::usage(self.to_string())
     }
 }
 

@@ -312,11 +312,11 @@ fn mismatch(index: u64, what: impl std::fmt::Display) -> AuditError {
     AuditError::Mismatch(format!("log entry {index} {what}"))
 }
 
-impl From<AuditError> for causes::Failure {
-    fn from(error: AuditError) -> Self {
-        match error {
-            AuditError::Mismatch(what) => Self::Refused(format!("the audit failed: {what}")),
-            AuditError::Io(error) => Self::Usage(error.to_string()),
+impl causes::Explain for AuditError {
+    fn explain(&self) -> causes::Failure {
+        match self {
+            AuditError::Mismatch(what) => causes::Failure::refused(format!("the audit failed: {what}")),
+            AuditError::Io(error) => causes::Failure::usage(error.to_string()),
         }
     }
 }

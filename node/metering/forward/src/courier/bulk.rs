@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gridseal_client::{Client, Error};
+use gridseal_client::Error;
 use protocol::request::balancing::Metered;
 use protocol::response::books::statement::MeteredEpoch;
+use session::Session;
 use site::Journals;
 
 /// The most meters that a request may name.
@@ -20,14 +21,14 @@ pub(super) fn epochs_at_once(meters: usize) -> usize {
 }
 
 pub(super) struct BulkReader<'a> {
-    client: &'a Client,
+    client: &'a Session,
     node: usize,
     /// The meters for which it doesn't ask again.
     refused: BTreeSet<String>,
 }
 
 impl<'a> BulkReader<'a> {
-    pub(super) fn new(client: &'a Client, node: usize) -> Self {
+    pub(super) fn new(client: &'a Session, node: usize) -> Self {
         BulkReader {
             client,
             node,
@@ -67,7 +68,7 @@ impl<'a> BulkReader<'a> {
         let epochs: Vec<u64> = epochs.iter().map(|epoch| epoch.unsigned_abs()).collect();
         let request = Metered::new(meters.to_vec(), epochs);
 
-        match self.client.fetch(self.node, &request).await {
+        match self.client.fetch(self.node, &request).await.map_err(Error::from) {
             Err(Error::Refused(_)) => {
                 if let [meter] = meters {
                     self.refused.insert(meter.clone());

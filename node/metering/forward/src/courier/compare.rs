@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use gridseal_client::{ApiRequest, Client, Error};
+use gridseal_client::{ApiRequest, Error};
 use protocol::Call;
 use protocol::request::balancing::{Course, Journal};
+use session::Session;
 use site::{Due, Journals, Plan, Progress};
 
 use super::bulk::{BulkReader, epochs_at_once};
@@ -198,7 +199,7 @@ impl Courier<'_> {
 
 /// Reads the journals of the totals' epochs, except for those that are `known`, and returns them all.
 async fn journals(
-    client: &Client,
+    client: &Session,
     node: usize,
     meter: &str,
     due: &[Due],
@@ -248,15 +249,15 @@ async fn journals(
     Ok(found)
 }
 
-async fn read<R: Call>(client: &Client, node: usize, request: R) -> Result<Read<R::Response>, Error> {
+async fn read<R: Call>(client: &Session, node: usize, request: R) -> Result<Read<R::Response>, Error> {
     let response = client.call(node, &ApiRequest::of(&request)).await?;
     if response.is_not_found() {
         return Ok(Read::NotFound);
     }
     if response.lost_file().is_some() {
-        return Ok(Read::FileLost(response.explanation()));
+        return Ok(Read::FileLost(response.explanation().text));
     }
-    response.parse(R::NAME).map(Read::Done)
+    Ok(Read::Done(response.parse(R::NAME)?))
 }
 
 /// The label and the drawn energy of each value that the meter has booked.

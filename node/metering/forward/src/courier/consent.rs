@@ -88,7 +88,10 @@ impl Courier<'_> {
             .await?;
         match response.pending() {
             Some(_) => Ok(Some(response.decode::<Pending>()?.pending.to_string())),
-            None => response.ok("the request to book old values").map(|_| None),
+            None => {
+                response.ok("the request to book old values")?;
+                Ok(None)
+            }
         }
     }
 
@@ -109,7 +112,8 @@ impl Courier<'_> {
     /// A refusal is ignored: it means that the action has just been approved, or has expired.
     pub(super) async fn withdraw(&self, digest: &str) -> Result<(), Error> {
         let request = ApiRequest::of(&access::Withdraw::new(digest)).with_key(random_key()?);
-        self.client.call(self.node, &request).await.map(drop)
+        self.client.call(self.node, &request).await?;
+        Ok(())
     }
 }
 

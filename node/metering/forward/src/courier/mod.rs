@@ -13,12 +13,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gridseal_client::{ApiRequest, Client, Error};
+use gridseal_client::{ApiRequest, Error};
 use ledger::Digest;
 use parking_lot::Mutex;
 use protocol::Call as _;
 use protocol::request::{access, cluster};
 use protocol::response::node::access::Rights;
+use session::Session;
 use site::{Due, Progress};
 use tokio::time::Instant;
 
@@ -53,7 +54,7 @@ struct Hold {
 }
 
 pub(crate) struct Courier<'a> {
-    client: &'a Client,
+    client: &'a Session,
     recorder: &'a Mutex<Recorder>,
     separate: &'a [String],
     /// The node to ask first.
@@ -70,7 +71,7 @@ pub(crate) struct Courier<'a> {
 }
 
 impl<'a> Courier<'a> {
-    pub(crate) fn new(client: &'a Client, recorder: &'a Mutex<Recorder>, separate: &'a [String]) -> Self {
+    pub(crate) fn new(client: &'a Session, recorder: &'a Mutex<Recorder>, separate: &'a [String]) -> Self {
         Courier {
             client,
             recorder,

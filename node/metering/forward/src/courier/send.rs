@@ -54,7 +54,10 @@ impl Courier<'_> {
             let code = response.code().to_owned();
             let is_from_node = response.now.is_some();
             let needs_lost_file = response.lost_file().is_some();
-            let why = match response.parse_done::<SetMany>(SetSettlements::NAME) {
+            let why = match response
+                .parse_done::<SetMany>(SetSettlements::NAME)
+                .map_err(Error::from)
+            {
                 Ok(_) => {
                     self.note(values(), Progress::Booked);
                     continue;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::{Accepted, Failure, Report, complete};
+use ::causes::{Accepted, Failure, Kind, Report, complete};
 use clap::Args;
 use community::{Invoice, Month};
 use community_manager::apply;
@@ -12,7 +12,7 @@ use community_manager::bill::documents::{write_draft, write_recorded};
 use community_manager::bill::folder::Staging;
 use community_manager::bill::run::Requests;
 use community_manager::bill::{checks, warnings};
-use community_manager::session::{self, Session};
+use community_manager::deployment::{self, Deployment};
 use ledger::Role;
 use proofs::bill::invoice::{self, kwh};
 use proofs::table;
@@ -88,7 +88,7 @@ impl Command {
         tokio::select! {
             outcome = self.bill() => outcome,
             // Dropping the other branch removes its unfinished files.
-            _ = tokio::signal::ctrl_c() => Err(Failure::Unavailable(
+            _ = tokio::signal::ctrl_c() => Err(Failure::unavailable(
                 "interrupted; repeat the command, which never bills a month twice".to_owned(),
             )),
         }
@@ -100,14 +100,14 @@ impl Command {
         } else {
             Role::Reader
         };
-        let session = self.target.open(&self.file, role).await?;
-        let mut requests = Requests::new(&session, self.month);
+        let deployment = self.target.open(&self.file, role).await?;
+        let mut requests = Requests::new(&deployment, self.month);
         let mut folder = self.out.join(self.month.to_string());
         match requests.recorded().await? {
             Some(run) if self.is_final => return Err(self.billed_twice(run.number)),
             Some(_) => {}
-            None if self.is_final && folder.exists() => return Err(unrecorded(&session, &folder).await),
-            None => apply::update_prices(&session).await?,
+            None if self.is_final && folder.exists() => return Err(unrecorded(&deployment, &folder).await),
+            None => apply::update_prices(&deployment).await?,
         }
         // A folder that can't be written must fail before anything is recorded.
         let staging = Staging::within(&self.out)?;
@@ -124,7 +124,7 @@ impl Command {
             requests.run_request()
         };
         let mut run = requests.run(&request, self.timeout()).await?;
-        let remarks = self.review(&session, &requests, &run).await?;
+        let remarks = self.review(&deployment, &requests, &run).await?;
         for warning in &remarks.warnings {
             text::note(&format!("warning: {warning}"));
         }
@@ -137,7 +137,7 @@ impl Command {
             causes::print(&remarks.causes);
         }
         if run.recorded {
-            let written = write_recorded(&session, &mut requests, &run, &staging).await;
+            let written = write_recorded(&deployment, &mut requests, &run, &staging).await;
             written.and_then(|()| staging.publish(&folder, self.force)).inspect_err(|_| {
                 if self.is_final {
                     text::note("The month is billed, but its invoices are not written. Repeat the command without --final.");
@@ -145,10 +145,10 @@ impl Command {
             })?;
         } else {
             folder.as_mut_os_string().push("-draft");
-            write_draft(&session, &run, &staging)?;
+            write_draft(&deployment, &run, &staging)?;
             staging.publish(&folder, true)?;
         }
-        self.report(&session, &run, &folder, &remarks)
+        self.report(&deployment, &run, &folder, &remarks)
     }
 
     fn timeout(&self) -> Duration {
@@ -163,7 +163,7 @@ impl Command {
     /// Checks a run, unless it is recorded or can't be final anyway.
     async fn review(
         &self,
-        session: &Session,
+        deployment: &Deployment,
         requests: &Requests<'_>,
         run: &BillingRun,
     ) -> Result<Remarks, Failure> {
@@ -173,21 +173,22 @@ impl Command {
             return Ok(remarks);
         }
 
-        let operation = &session.operation;
+        let operation = &deployment.operation;
         let before = self.month.previous();
         if !self.is_final && !operation.terms.epochs(before).is_empty() {
-            match Requests::new(session, before).invoices().await {
+            match Requests::new(deployment, before).invoices().await {
                 Ok(invoices) => remarks
                     .previous
                     .extend(invoices.into_iter().map(|one| (one.member.clone(), one))),
-                Err(Failure::Refused(why)) => remarks
-                    .warnings
-                    .push(format!("not compared with {before}: {why}")),
+                Err(failure) if failure.kind == Kind::Refused => remarks.warnings.push(format!(
+                    "not compared with {before}: {}",
+                    failure.message.printed()
+                )),
                 Err(failure) => return Err(failure),
             }
         }
 
-        remarks.causes = checks::all(session, self.month, run, &requests.all_recorded().await?);
+        remarks.causes = checks::all(deployment, self.month, run, &requests.all_recorded().await?);
         remarks.warnings.extend(warnings::of_idle_plants(run));
         remarks
             .warnings
@@ -207,7 +208,7 @@ impl Command {
     ) -> Result<BillingRun, Failure> {
         let not_billed = format!("{}: {} was not billed", self.file.display(), self.month);
         if run.causes.is_none() {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "{not_billed}: the node runs an earlier release, which doesn't check a run. Name an upgraded one with --node"
             )));
         }
@@ -218,7 +219,7 @@ impl Command {
             if self.json {
                 causes::print_json(&open);
             }
-            return Err(causes::stop(&not_billed, &open));
+            return Err(Failure::stopped(&not_billed, &open));
         }
         causes::note_accepted(found);
 
@@ -231,7 +232,7 @@ impl Command {
     }
 
     fn billed_twice(&self, number: u32) -> Failure {
-        Failure::Refused(format!(
+        Failure::refused(format!(
             "{}: {} is already billed, in run {number}. Without --final this command writes those invoices again; changes since then \
              go on the next month's",
             self.file.display(),
@@ -241,7 +242,7 @@ impl Command {
 
     async fn record(&self, requests: &Requests<'_>, run: &BillingRun) -> Result<(), Failure> {
         let refuse = |why: &str| {
-            Err(Failure::Refused(format!(
+            Err(Failure::refused(format!(
                 "{}: {} was not billed: {why}",
                 self.file.display(),
                 self.month
@@ -256,7 +257,9 @@ impl Command {
             (None, Some(obstacle)) => refuse(&complete(&obstacle.message, &obstacle.mentions)),
             (None, None) => refuse("the node returned no signed run"),
         };
-        if matches!(result, Err(Failure::Refused(_)))
+        if result
+            .as_ref()
+            .is_err_and(|failure| failure.kind == Kind::Refused)
             && let Some(other) = requests.recorded().await?
         {
             return Err(self.billed_twice(other.number));
@@ -266,7 +269,7 @@ impl Command {
 
     fn report(
         &self,
-        session: &Session,
+        deployment: &Deployment,
         run: &BillingRun,
         folder: &Path,
         remarks: &Remarks,
@@ -326,7 +329,10 @@ impl Command {
             cells.resize(columns, String::new());
             cells
         };
-        let pays = format!("pays {}", terminal::printable(&session.operation.terms.currency));
+        let pays = format!(
+            "pays {}",
+            terminal::printable(&deployment.operation.terms.currency)
+        );
         let [bought, sold, paid] =
             ["bought", "sold", "total"].map(|what| format!("{what} {}", month.previous()));
         let head = [
@@ -368,19 +374,19 @@ impl Command {
 }
 
 /// Explains why a month has a folder, although the ledger has no run for it.
-async fn unrecorded(session: &Session, folder: &Path) -> Failure {
-    let status = match session.client.fetch(0, &cluster::Status::new()).await {
+async fn unrecorded(deployment: &Deployment, folder: &Path) -> Failure {
+    let status = match deployment.client.fetch(0, &cluster::Status::new()).await {
         Ok(status) => status,
         Err(error) => return error.into(),
     };
 
     let folder = folder.display();
     if status.generation.number == 0 {
-        return Failure::Usage(format!(
+        return Failure::usage(format!(
             "{folder} exists, although this community hasn't billed that month; move it, or choose another --out"
         ));
     }
-    Failure::Usage(format!(
+    Failure::usage(format!(
         "{folder} exists, but the ledger has no run for that month. The cluster has been recovered, probably from a backup that \
          lacks the run. A new run uses the same invoice numbers, and no later run corrects a difference from the invoices that you \
          have sent. Book the values of the lost run again, until a draft has the amounts of {folder}/{}. Then move that folder, or \

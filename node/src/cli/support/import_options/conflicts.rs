@@ -43,7 +43,7 @@ impl ConflictOptions {
             .iter()
             .find(|label| self.replace_label.contains(label))
         {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "the label {label:?} can't be both kept and replaced"
             )));
         }

@@ -134,11 +134,11 @@ impl Layout {
         }
         let said: Options = Value::Table(said)
             .try_into()
-            .map_err(|error: toml::de::Error| Failure::Usage(error.message().to_owned()))?;
+            .map_err(|error: toml::de::Error| Failure::usage(error.message().to_owned()))?;
         let mut layout = meters::Layout::default();
         if let Some(path) = &self.layout {
             let wrong =
-                |error: &dyn std::fmt::Display| Failure::Usage(format!("{}: {error}", path.display()));
+                |error: &dyn std::fmt::Display| Failure::usage(format!("{}: {error}", path.display()));
             let text = gridseal_table::toml_file::read(path).map_err(|error| wrong(&error))?;
             layout = meters::Layout::from_toml(&text).map_err(|error| wrong(&error))?;
         }

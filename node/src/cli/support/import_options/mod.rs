@@ -26,6 +26,7 @@ pub(in crate::cli) struct Settings {
 impl Settings {
     pub(in crate::cli) fn surveyor(&self) -> Surveyor {
         Surveyor {
+            reporter: crate::cli::printed_commands::reporter(),
             skip_bad: self.skip_bad,
             fuse: self.fuse,
         }

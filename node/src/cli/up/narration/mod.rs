@@ -19,6 +19,7 @@ use protocol::request::cluster;
 use protocol::response::books::audit::Block;
 use protocol::response::node::status::Status;
 use server::base::seams::{Clock as _, SystemClock};
+use session::Session;
 use terminal::text;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
@@ -34,7 +35,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 const PAGE: usize = 1_000;
 
 pub(super) struct Narrator {
-    client: Client,
+    client: Session,
     /// The nodes, in the client's order.
     ids: Vec<u64>,
     faults: FaultController,

@@ -58,7 +58,7 @@ async fn copy_once(disk: &Path, to: &Path, repairer: &Repairer<'_>) -> Result<Im
         let damaged = offline::damaged_attachments(source.clone(), target.clone()).await;
         let damaged = damaged.unwrap_or_default();
         if damaged.is_empty() || rounds == MAX_REPAIR_ROUNDS {
-            return Err(Failure::Usage(format!("can't copy {}: {error}", disk.display())));
+            return Err(Failure::usage(format!("can't copy {}: {error}", disk.display())));
         }
 
         repairer.repair(disk, &damaged).await?;

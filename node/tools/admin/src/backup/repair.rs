@@ -13,6 +13,7 @@ use ledger::{Digest, NodeId};
 use protocol::response::node::status::Status;
 use raft::Attachment;
 use server::runtime::admin_command::AdminTask;
+use session::Session;
 use session::leader;
 use session::poll::Poll;
 use terminal::text;
@@ -59,18 +60,20 @@ impl Repairer<'_> {
             0 => String::new(),
             count => format!(", as are {count} more file(s)"),
         };
-        Err(text::printable_failure(Failure::Usage(format!(
-            "{} is corrupt or missing{others}, and node {node} can't repair it: {why}. No backup was written. Start all nodes, or copy \
+        Err(text::printable_failure(Failure::usage(format!(
+            "{} is corrupt or missing{others}, and node {node} can't repair it: {}. No backup was written. Start all nodes, or copy \
              that file there from another node or an earlier backup, and then repeat this command. Or back up another node",
-            path.display()
+            path.display(),
+            why.message.printed()
         ))))
     }
 
     async fn fetch(&self, file: &Attachment) -> Result<(), Failure> {
         let (Some(api), Some(status)) = (self.api, self.status) else {
-            return Err(Failure::Unavailable("it doesn't respond".to_owned()));
+            return Err(Failure::unavailable("it doesn't respond".to_owned()));
         };
         let client = Client::new([api.to_owned()], TIMEOUT);
+        let client = Session::new(client, terminal::events::printer(causes::Command::printed));
         let key = self.key_in_use(status)?;
         let task = AdminTask::Repair {
             file: Digest(file.digest),
@@ -80,14 +83,14 @@ impl Repairer<'_> {
         loop {
             let view = leader::best_view(&client).await?;
             let order = signing::order(&key, status.cluster.0, &view, task)?;
-            let response = client.request(0, &order).await?.map_err(Failure::Unavailable)?;
+            let response = client.request(0, &order).await?.map_err(Failure::unavailable)?;
             if response.is_ok() {
                 return Ok(());
             }
 
             let is_temporary = matches!(response.code(), "outcome_unknown" | "expired" | "busy");
             if !is_temporary || !poll.again().await {
-                return Err(Failure::Refused(response.printed_message()));
+                return Err(Failure::refused(response.reason()));
             }
         }
     }

@@ -50,7 +50,7 @@ pub fn find_with_data(named: Option<&Path>, data: &Path) -> Result<(Cluster, Opt
     }
     own_node::reach_directly(&cluster, &tls, &[data, &path.with_file_name(DATA)]);
     if let Some(ca) = tls.ca {
-        trust_ca_file(&ca).map_err(|why| Failure::Usage(format!("{}: tls.ca: {why}", cluster.source)))?;
+        trust_ca_file(&ca).map_err(|why| Failure::usage(format!("{}: tls.ca: {why}", cluster.source)))?;
     }
     Ok((cluster, Some(path.to_owned())))
 }

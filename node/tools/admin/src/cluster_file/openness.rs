@@ -18,7 +18,7 @@ pub fn check(cluster: &Cluster, plain_text: Vec<Report>, consequence: &str) -> R
 
     let mut names = Vec::from_iter(open.iter().map(|report| format!("{:?}", report.name)));
     names.dedup();
-    Err(Failure::Refused(format!(
+    Err(Failure::refused(format!(
         "{consequence}. Remedy what is named above, and repeat the command. If it is intended, add {} to `accept = [...]` at the \
          top of {}",
         names.join(" and "),
@@ -50,7 +50,7 @@ fn open_development(cluster: &Cluster) -> Option<Report> {
 /// Refuses public reads in a jointly founded cluster.
 pub fn check_reads(cluster: &Cluster, genesis: &Genesis) -> Result<(), Failure> {
     if genesis.is_joint() && cluster.accept.contains(Exposure::PUBLIC_READS) {
-        return Err(Failure::Usage(format!(
+        return Err(Failure::usage(format!(
             "{}: a jointly founded cluster can't accept \"{}\", because one party would publish everybody's data. Delete it from \
              `accept`, and give each reader a role with `{role_grant}`",
             cluster.source,

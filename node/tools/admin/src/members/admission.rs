@@ -5,12 +5,13 @@ use std::path::Path;
 use causes::Failure;
 use config::identity::card::Card;
 use config::identity::{self, key_x};
-use gridseal_client::{ApiResponse, Client};
+use gridseal_client::ApiResponse;
 use ledger::NodeId;
 use protocol::request::cluster;
 use protocol::response::books::write::Pending;
 use protocol::response::node::status::Status;
 use server::backend::ChangeRefusal;
+use session::Session;
 
 /// Refuses a card that contradicts the cluster's members.
 pub fn check_members(path: &Path, card: &Card, id: NodeId, status: &Status) -> Result<(), Failure> {
@@ -21,17 +22,17 @@ pub fn check_members(path: &Path, card: &Card, id: NodeId, status: &Status) -> R
         .iter()
         .find(|other| other.key == key && other.node != id)
     {
-        return Err(Failure::Refused(format!(
+        return Err(Failure::refused(format!(
             "{}: this is the card of node {}",
             path.display(),
             same.node
         )));
     } else if member.is_some_and(|member| member.key != key) {
-        return Err(Failure::Refused(
+        return Err(Failure::refused(
             ChangeRefusal::NodeExists { node: id }.to_string(),
         ));
     } else if status.former_members.contains(&id) {
-        return Err(Failure::Refused(format!(
+        return Err(Failure::refused(format!(
             "node {id} was removed; give a new node an id that was never used"
         )));
     }
@@ -40,7 +41,7 @@ pub fn check_members(path: &Path, card: &Card, id: NodeId, status: &Status) -> R
 
 /// Whether this host has the key of an admin in force. A party that has joined may not be one, or keep its
 /// key elsewhere.
-pub async fn is_admin(client: &Client, data: &Path) -> Result<bool, Failure> {
+pub async fn is_admin(client: &Session, data: &Path) -> Result<bool, Failure> {
     let path = identity::admin_key_path(data);
     if !path.exists() {
         return Ok(false);

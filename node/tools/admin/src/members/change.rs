@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use causes::{Failure, printed};
 use config::identity::{self, key_x, parse_key_x};
-use gridseal_client::Client;
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
 use server::backend::ChangeRefusal;
+use session::Session;
 use session::leader;
 use session::poll::Poll;
 use session::wait_notice::WaitNotice;
@@ -48,9 +48,9 @@ impl Membership {
 }
 
 /// Waits until Raft's membership reflects the change.
-pub async fn wait(client: &Client, id: u64, goal: Membership) -> Result<(), Failure> {
+pub async fn wait(client: &Session, id: u64, goal: Membership) -> Result<(), Failure> {
     let poll = Poll::new(PAUSE, TIMEOUT);
-    let notice = WaitNotice::new();
+    let notice = WaitNotice::new(client.reporter());
     loop {
         // Until the change is committed, stopping a node may still stop the cluster. A node without a log
         // knows no members at all.
@@ -62,22 +62,22 @@ pub async fn wait(client: &Client, id: u64, goal: Membership) -> Result<(), Fail
             return Ok(());
         }
         if !poll.again().await {
-            return Err(Failure::Unavailable(format!("node {id}: {ORDERED}")));
+            return Err(Failure::unavailable(format!("node {id}: {ORDERED}")));
         }
         notice.on(&format!("node {id}: {ORDERED}"));
     }
 }
 
 /// The key that a member has in the ledger.
-pub async fn registered_key(client: &Client, id: u64) -> Result<ledger::PublicKey, Failure> {
+pub async fn registered_key(client: &Session, id: u64) -> Result<ledger::PublicKey, Failure> {
     let status = leader::wait(client).await?.status;
     let x = status.member(id).map(|member| &member.key);
-    let x = x.ok_or_else(|| Failure::Refused(ChangeRefusal::UnknownNode { node: id }.to_string()))?;
-    parse_key_x(x).map_err(Failure::Broken)
+    let x = x.ok_or_else(|| Failure::refused(ChangeRefusal::UnknownNode { node: id }.to_string()))?;
+    parse_key_x(x).map_err(Failure::broken)
 }
 
 /// Says so if too few of the previous voters are left to endorse the new ones.
-pub async fn warn_if_unendorsed(client: &Client) {
+pub async fn warn_if_unendorsed(client: &Session) {
     let poll = Poll::new(PAUSE, ENDORSEMENT);
     loop {
         let Ok(view) = leader::best_view(client).await else {
@@ -103,7 +103,7 @@ pub async fn warn_if_unendorsed(client: &Client) {
 }
 
 /// Advice for a new member of an upgraded cluster, whose genesis doesn't say that snapshots are certified.
-pub async fn certified_only(client: &Client, data: &Path, id: u64) -> Option<String> {
+pub async fn certified_only(client: &Session, data: &Path, id: u64) -> Option<String> {
     let is_older = identity::load_genesis(data).ok()?.rules() < Some(ledger::checkpoint::RULES);
     (is_older && leader::best_view(client).await.ok()?.status.checkpoints.required).then(|| {
         format!("Before starting it, create the empty file node-{id}/certified-only in its data directory, so that it refuses uncertified snapshots.")
@@ -112,7 +112,7 @@ pub async fn certified_only(client: &Client, data: &Path, id: u64) -> Option<Str
 
 /// In a jointly founded cluster, names the admin key that a removed node's party still has. Only the genesis
 /// pairs nodes with admins, so a later key can only be a candidate.
-pub async fn remaining_admin(client: &Client, data: &Path, id: u64) -> Option<String> {
+pub async fn remaining_admin(client: &Session, data: &Path, id: u64) -> Option<String> {
     let genesis = identity::load_genesis(data)
         .ok()
         .filter(|genesis| genesis.is_joint())?;

@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use causes::Failure;
-use gridseal_client::Client;
+use causes::{Failure, Kind};
 use protocol::request;
 use protocol::response::node::cluster::Unlinked;
+use session::Session;
 use session::poll::Poll;
 
 /// How long the nodes may disagree or be silent, as they can right after an election.
@@ -16,17 +16,21 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Waits until more than half of `node_count` nodes report the same sets.
-pub async fn unlinked(client: &Client, node_count: usize) -> Result<Unlinked, Failure> {
+pub async fn unlinked(client: &Session, node_count: usize) -> Result<Unlinked, Failure> {
     let poll = Poll::new(POLL_INTERVAL, TIMEOUT);
     loop {
         let report = majority_report(client, node_count).await;
-        if !matches!(report, Err(Failure::Unavailable(_))) || !poll.again().await {
+        if !report
+            .as_ref()
+            .is_err_and(|failure| failure.kind == Kind::Unavailable)
+            || !poll.again().await
+        {
             return report;
         }
     }
 }
 
-async fn majority_report(client: &Client, node_count: usize) -> Result<Unlinked, Failure> {
+async fn majority_report(client: &Session, node_count: usize) -> Result<Unlinked, Failure> {
     let statuses = client.fetch_local_all(&request::cluster::Status::new()).await?;
     let responses = client.fetch_all(&request::cluster::Unlinked::new()).await?;
 
@@ -46,7 +50,7 @@ async fn majority_report(client: &Client, node_count: usize) -> Result<Unlinked,
     };
     let agreed = reports.iter().map(|(_, report)| report).find(is_agreed);
     agreed.cloned().ok_or_else(|| {
-        Failure::Unavailable(format!(
+        Failure::unavailable(format!(
             "more than half of the {node_count} nodes must report the same voters{last_error}; try again, or name the nodes you trust with --node"
         ))
     })

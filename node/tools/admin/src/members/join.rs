@@ -19,6 +19,7 @@ use ledger::{Genesis, NodeId, PublicKey};
 use protocol::request::cluster;
 use protocol::response::node::status::{Status, TimingSettings};
 use serde_json::json;
+use session::Session;
 use session::leader;
 use terminal::errln;
 
@@ -76,13 +77,13 @@ impl Joining<'_> {
         let genesis = fetch_genesis(&reachable, fingerprint).await?;
         let statuses = ask_founders(&reachable, &genesis).await?;
         // From here on only the files count, so that the running node can stop trusting a removed member.
-        gridseal_client::trust(Path::new(TRUST_SOURCE), Vec::new()).map_err(Failure::Usage)?;
+        gridseal_client::trust(Path::new(TRUST_SOURCE), Vec::new()).map_err(Failure::usage)?;
         let mut members = BTreeMap::new();
         for status in &statuses {
             members = identify(status, &own, &others)?;
         }
         let Some(status) = statuses.first() else {
-            return Err(Failure::Unavailable(
+            return Err(Failure::unavailable(
                 "the cluster is electing a leader; try again".to_owned(),
             ));
         };
@@ -137,7 +138,7 @@ impl Joining<'_> {
         let digits: String = self.fingerprint.concat().split_whitespace().collect();
         let bytes = hex::decode(&digits).ok().and_then(|bytes| bytes.try_into().ok());
         bytes.ok_or_else(|| {
-            Failure::Usage(format!(
+            Failure::usage(format!(
                 "--fingerprint: expected 64 hexadecimal digits, as `{}` prints them, found {digits:?}",
                 printed("keys show")
             ))
@@ -156,13 +157,13 @@ impl Joining<'_> {
         }
         match own.pop() {
             Some(_) if others.is_empty() => {
-                Err(Failure::Usage("--join needs the other members' cards".to_owned()))
+                Err(Failure::usage("--join needs the other members' cards".to_owned()))
             }
             Some(own) => {
                 cards::check_own_certificate(data, &own.1)?;
                 Ok((own, others))
             }
-            None => Err(Failure::Usage("--join: include your own card".to_owned())),
+            None => Err(Failure::usage("--join: include your own card".to_owned())),
         }
     }
 }
@@ -172,7 +173,7 @@ fn reachable(cards: &[CardFile]) -> Result<Vec<&SignedCard>, Failure> {
     let signed = cards.iter().map(|(_, signed)| signed);
     let reachable = Vec::from_iter(signed.filter(|signed| !is_dial_out(&signed.card.api)));
     if reachable.is_empty() {
-        return Err(Failure::Usage(
+        return Err(Failure::usage(
             "--join: the nodes of these cards only dial out; include the card of a node that accepts connections".to_owned(),
         ));
     }
@@ -180,14 +181,17 @@ fn reachable(cards: &[CardFile]) -> Result<Vec<&SignedCard>, Failure> {
 }
 
 /// A client of these cards' nodes, which trusts no other card's certificate.
-async fn connect(cards: &[&SignedCard]) -> Result<Client, Failure> {
+async fn connect(cards: &[&SignedCard]) -> Result<Session, Failure> {
     let certificates = cards
         .iter()
         .filter_map(|signed| Some(signed.certificate.as_ref()?.der().clone()));
-    gridseal_client::trust(Path::new(TRUST_SOURCE), certificates.collect()).map_err(Failure::Usage)?;
+    gridseal_client::trust(Path::new(TRUST_SOURCE), certificates.collect()).map_err(Failure::usage)?;
     let nodes = Vec::from_iter(cards.iter().map(|signed| signed.card.api.clone()));
     reachability::check_listening(&nodes).await?;
-    Ok(Client::new(nodes, TIMEOUT))
+    Ok(Session::new(
+        Client::new(nodes, TIMEOUT),
+        terminal::events::printer(causes::Command::printed),
+    ))
 }
 
 /// The genesis with this fingerprint, from any node that has it.
@@ -201,7 +205,7 @@ async fn fetch_genesis(cards: &[&SignedCard], fingerprint: [u8; 32]) -> Result<G
             Ok(genesis) if genesis.cluster().0 != fingerprint => differs = true,
             Ok(genesis) if genesis.is_joint() => return Ok(genesis),
             Ok(_) => {
-                return Err(Failure::Usage(
+                return Err(Failure::usage(
                     "--join is only for a jointly founded cluster".to_owned(),
                 ));
             }
@@ -210,11 +214,11 @@ async fn fetch_genesis(cards: &[&SignedCard], fingerprint: [u8; 32]) -> Result<G
     }
     // The nodes' own fingerprint isn't shown, because copying it from here would defeat the check.
     Err(if differs {
-        Failure::Refused(
+        Failure::refused(
             "the nodes of these cards belong to a cluster with another fingerprint; check --fingerprint and the cards with a member".to_owned(),
         )
     } else {
-        Failure::Unavailable(format!(
+        Failure::unavailable(format!(
             "no node sent its genesis: {}",
             terminal::printable(&errors.join("; "))
         ))
@@ -229,7 +233,7 @@ async fn ask_founders(cards: &[&SignedCard], genesis: &Genesis) -> Result<Vec<St
     };
     let founders = Vec::from_iter(cards.iter().copied().filter(is_founders));
     if founders.is_empty() {
-        return Err(Failure::Refused(
+        return Err(Failure::refused(
             "none of these cards is signed with a key of the genesis, so the fingerprint doesn't vouch for them; include a founder's card \
              whose node accepts connections"
                 .to_owned(),
@@ -246,7 +250,7 @@ async fn ask_founders(cards: &[&SignedCard], genesis: &Genesis) -> Result<Vec<St
     .await;
     let statuses = Vec::from_iter(confirmed.into_iter().flatten().map(|view| view.status));
     if statuses.is_empty() {
-        Err(Failure::Unavailable(
+        Err(Failure::unavailable(
             "no founder's node among these cards has a leader; check that its node runs and is still a member, and try again".to_owned(),
         ))
     } else {
@@ -264,7 +268,7 @@ fn identify<'a>(
     for (path, signed) in others.iter().chain([own]) {
         let card = &signed.card;
         let key = key_x(&signed.card.node_key);
-        let refuse = |why: &str| Failure::Refused(format!("{}: {why}", path.display()));
+        let refuse = |why: &str| Failure::refused(format!("{}: {why}", path.display()));
         let Some(member) = status.members.iter().find(|member| member.key == key) else {
             if *signed == own.1 {
                 return Err(refuse(&format!(

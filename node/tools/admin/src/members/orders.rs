@@ -2,15 +2,15 @@
 
 use std::path::Path;
 
-use causes::Failure;
+use causes::{Failure, Kind};
 use config::identity;
-use gridseal_client::Client;
 use protocol::Call as _;
 use protocol::request::cluster;
 use protocol::response::node::cluster::Obeyed;
 use protocol::response::node::status::Status;
 use serde::Deserialize as _;
 use server::runtime::admin_command::AdminTask;
+use session::Session;
 use session::leader;
 use session::poll::Poll;
 use session::wait_notice::WaitNotice;
@@ -23,7 +23,7 @@ const TRANSFERS: usize = 3;
 
 /// Transfers leadership to `id`, and succeeds once a majority has confirmed that it leads. A retry is safe,
 /// because it first checks which node leads by then.
-pub async fn lead(client: &Client, data: &Path, id: u64) -> Result<(), Failure> {
+pub async fn lead(client: &Session, data: &Path, id: u64) -> Result<(), Failure> {
     let view = leader::wait(client).await?;
     if view.status.leader != Some(id) {
         check_links_of_successor(client, &view, id).await?;
@@ -35,16 +35,16 @@ pub async fn lead(client: &Client, data: &Path, id: u64) -> Result<(), Failure> 
         let term = status.term;
         let failure = match order(client, data, current, AdminTask::Transfer { to: id }).await {
             // This is the error if `id` doesn't lead afterwards.
-            Ok(_) => Failure::Refused(format!(
+            Ok(_) => Failure::refused(format!(
                 "node {id} did not win the election, or lost leadership at once"
             )),
-            Err(failure @ (Failure::Refused(_) | Failure::Unavailable(_))) => failure,
+            Err(failure) if matches!(failure.kind, Kind::Refused | Kind::Unavailable) => failure,
             Err(failure) => return Err(failure),
         };
         attempts += 1;
         status = leader::wait(client).await?.status;
         // A refusal is final, unless an election may have caused it.
-        let is_final = matches!(failure, Failure::Refused(_)) && status.term == term;
+        let is_final = failure.kind == Kind::Refused && status.term == term;
         if status.leader != Some(id) && (is_final || attempts == TRANSFERS) {
             return Err(failure);
         }
@@ -54,7 +54,7 @@ pub async fn lead(client: &Client, data: &Path, id: u64) -> Result<(), Failure> 
 
 /// Refuses a successor that would cut a working voter off, because both only dial out. It would soon hand the
 /// leadership back.
-async fn check_links_of_successor(client: &Client, view: &leader::View, id: u64) -> Result<(), Failure> {
+async fn check_links_of_successor(client: &Session, view: &leader::View, id: u64) -> Result<(), Failure> {
     let dial_outs = dial_out::ask(client, 0..client.len()).await;
     let Some(Some(body)) = dial_outs.get(&id) else {
         return Ok(());
@@ -69,7 +69,7 @@ async fn check_links_of_successor(client: &Client, view: &leader::View, id: u64)
             .member(*voter)
             .is_some_and(|member| member.unreachable.is_some());
         if is_working && is_unlinked {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "nodes {id} and {voter} only dial out, so they have no link with each other; choose a node that accepts connections"
             )));
         }
@@ -78,7 +78,7 @@ async fn check_links_of_successor(client: &Client, view: &leader::View, id: u64)
 }
 
 /// Finds node `id` among the client's addresses.
-async fn find(client: &Client, id: u64) -> Result<leader::View, Failure> {
+async fn find(client: &Session, id: u64) -> Result<leader::View, Failure> {
     let poll = Poll::new(PAUSE, RESPONSE);
     loop {
         let views = leader::views(client).await?;
@@ -89,27 +89,27 @@ async fn find(client: &Client, id: u64) -> Result<leader::View, Failure> {
         }
         if all_responded || !poll.again().await {
             if let Some(Some(_)) = dial_out::ask(client, responding).await.get(&id) {
-                return Err(Failure::Usage(format!(
+                return Err(Failure::usage(format!(
                     "this command must reach node {id}, which only dials out; run it on that node's host"
                 )));
             }
-            return Err(Failure::Unavailable(format!("node {id} did not respond")));
+            return Err(Failure::unavailable(format!("node {id} did not respond")));
         }
     }
 }
 
 /// Signs an admin command and sends it to node `id`. It is repeated only if the node has certainly not
 /// executed it.
-pub async fn order(client: &Client, data: &Path, id: u64, task: AdminTask) -> Result<Obeyed, Failure> {
+pub async fn order(client: &Session, data: &Path, id: u64, task: AdminTask) -> Result<Obeyed, Failure> {
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
     let poll = Poll::new(PAUSE, TIMEOUT);
-    let notice = WaitNotice::new();
+    let notice = WaitNotice::new(client.reporter());
     loop {
         let view = find(client, id).await?;
         let order = signing::order(&key, genesis.cluster(), &view, task)?;
         let response = client.request(view.position, &order).await?;
-        let response = response.map_err(|why| Failure::Unavailable(format!("node {id}: {why}")))?;
+        let response = response.map_err(|why| Failure::unavailable(format!("node {id}: {why}")))?;
         // A new cluster has no genesis until its first election, and the ledger's time jumps after an outage.
         let is_temporary = matches!(response.code(), "no_leader" | "expired" | "busy");
         if !is_temporary || !poll.again().await {

@@ -9,7 +9,6 @@ use config::identity::host_certificate::generated_files;
 use config::{Cluster, Member, PeerTlsMode, Tls};
 use gridseal_client::address::is_loopback;
 use gridseal_client::may_send_token;
-use terminal::causes;
 
 /// Stops a command with a key or a token unless it can call at least one of these nodes.
 pub fn check_token(nodes: &[String]) -> Result<(), Failure> {
@@ -18,7 +17,7 @@ pub fn check_token(nodes: &[String]) -> Result<(), Failure> {
     }
 
     let reports = Vec::from_iter(nodes.iter().map(|node| wording::token(node)));
-    Err(causes::stop("nothing was sent", &reports))
+    Err(Failure::stopped("nothing was sent", &reports))
 }
 
 /// The open cause if the nodes connect in this mode.

@@ -110,7 +110,7 @@ fn refusal(from: &Path, why: &str) -> Failure {
         None => "Name the cluster's own file with --cluster, or write cluster.toml again with all its nodes"
             .to_owned(),
     };
-    Failure::Usage(format!(
+    Failure::usage(format!(
         "there is no cluster.toml here, and the built-in cluster file doesn't describe the cluster in {}: {why}. Nothing was changed. {remedy}",
         from.display()
     ))

@@ -76,17 +76,17 @@ pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result
             "{} lists none of the old voters; name the new ones with --nodes",
             cluster.source
         );
-        return Err(Failure::Usage(message));
+        return Err(Failure::usage(message));
     }
     if let Some((node, _)) = command.keys.iter().find(|(node, _)| !nodes.contains(node)) {
-        return Err(Failure::Usage(format!(
+        return Err(Failure::usage(format!(
             "--key: node {node} is not among the voters {nodes:?}; add it with --nodes"
         )));
     }
     let mut members = Vec::new();
     for node in nodes {
         let Some(listed) = cluster.node(node) else {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "--nodes: {} has no node {node}; add a [[node]] for it",
                 cluster.source
             )));
@@ -108,7 +108,7 @@ pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result
             (None, Some(key)) => (Some(*key), KeyOrigin::Registered),
             (None, None) if command.id == Some(node) => (None, KeyOrigin::New),
             (None, None) => {
-                return Err(Failure::Usage(format!(
+                return Err(Failure::usage(format!(
                     "node {node} has no key yet: run `{}` on its machine, and pass the result as --key {node}=KEY",
                     Command::new("keys new").option("id", node).printed()
                 )));
@@ -121,7 +121,7 @@ pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result
                 .any(|(other, theirs)| *other != node && *theirs == key)
         };
         if key.is_some_and(|key| ledger.revoked_keys().contains(&key) || is_anothers(key)) {
-            return Err(Failure::Usage(format!(
+            return Err(Failure::usage(format!(
                 "the key of node {node} was revoked or is another node's; make a new one with `{}`",
                 Command::new("keys renew").option("id", node).printed()
             )));
@@ -149,14 +149,14 @@ pub fn first(asked: Option<NodeId>, source: NodeId, members: &[PlannedVoter]) ->
     };
     match asked {
         Some(node) if is_member(node) => Ok(node),
-        Some(node) => Err(Failure::Usage(format!(
+        Some(node) => Err(Failure::usage(format!(
             "--id: node {node} is not among the voters; add it with --nodes"
         ))),
         None => here()
             .find(|node| *node == source)
             .or(here().next())
             .ok_or_else(|| {
-                Failure::Usage(
+                Failure::usage(
                     "the data directory has no voter's node.key; name the node that gets the ledger with --id"
                         .to_owned(),
                 )
@@ -192,7 +192,7 @@ pub fn check_electable(
             printed("status")
         ),
     };
-    Err(Failure::Refused(format!(
+    Err(Failure::refused(format!(
         "node {first} only dials out, so it would reach no majority of the {} new voters, and the cluster would never elect a leader. \
          Nothing was changed. {here}{source} to {}, and run `{recover}` there",
         voters.len(),

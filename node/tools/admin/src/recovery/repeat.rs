@@ -137,7 +137,7 @@ pub async fn has_been_run(
 
 /// The refusal of a request that has been carried out.
 pub fn used_request(path: &Path) -> Failure {
-    Failure::Refused(format!(
+    Failure::refused(format!(
         "{}: this request has been carried out already, and a request works only once; nothing was changed. To recover again, run \
          `{recover}` without --signed, and have the admins sign the new request",
         path.display(),

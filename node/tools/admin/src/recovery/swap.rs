@@ -127,7 +127,7 @@ pub async fn lock(node: NodeId, disk: &Path) -> Result<DiskLock, Failure> {
         io::ErrorKind::WouldBlock => at(disk)(format!(
             "node {node} is running, or another recovery is; stop all nodes first"
         )),
-        _ => Failure::Usage(error.to_string()),
+        _ => Failure::usage(error.to_string()),
     })
 }
 

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use causes::Failure;
-use gridseal_client::Client;
 use protocol::request::cluster;
 use protocol::response::node::status::Status as NodeStatus;
 use serde::Deserialize as _;
 use serde_json::json;
+use session::Session;
 use session::leader;
 use session::poll::Poll;
 use tokio::time::timeout;
@@ -42,7 +42,7 @@ pub struct Findings {
 
 impl Findings {
     /// Checks the cluster once. The client has the callable addresses of the targets.
-    pub async fn of(client: &Client, targets: Targets) -> Result<Findings, Failure> {
+    pub async fn of(client: &Session, targets: Targets) -> Result<Findings, Failure> {
         let (mut reports, causes, leadership) = survey(client, &targets).await?;
         let skews_ms = clocks::skews_ms(&statuses(&reports));
         for status in reports
@@ -80,7 +80,7 @@ impl Findings {
     pub fn verdict(&self) -> Result<(), Failure> {
         let cause = self.causes.problems().into_iter().next();
         match (verdict(&self.reports, &self.problems), cause) {
-            (Err(Failure::Unavailable(_)), Some(cause)) => Err(cause.failure),
+            (Err(failure), Some(cause)) if failure.kind == causes::Kind::Unavailable => Err(cause.failure),
             (verdict, _) => verdict,
         }
     }
@@ -96,7 +96,7 @@ impl Findings {
 /// Asks all nodes, and has a majority confirm the leader. Returns the reports, the known causes of broken
 /// links, and the problems with the leader. It retries for a few seconds while there are such problems, or
 /// broken links although all nodes respond, because a node may just have started.
-async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Causes, Vec<Problem>), Failure> {
+async fn survey(client: &Session, targets: &Targets) -> Result<(Vec<Report>, Causes, Vec<Problem>), Failure> {
     let poll = Poll::new(4 * PAUSE, REPROBE);
     let mut has_seen_stalemate = false;
     loop {
@@ -146,7 +146,7 @@ async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Caus
 }
 
 /// The leader that the best-informed node names, if a majority confirms it.
-async fn confirmed_leader(client: &Client, reports: &[Report], cut_off: &[u64]) -> Option<u64> {
+async fn confirmed_leader(client: &Session, reports: &[Report], cut_off: &[u64]) -> Option<u64> {
     let statuses = reports
         .iter()
         .filter_map(|report| Some((report.position?, report.own_status()?)))
@@ -157,7 +157,7 @@ async fn confirmed_leader(client: &Client, reports: &[Report], cut_off: &[u64]) 
 
 /// The nodes that lack committed entries and apply none while they are watched. Those that are `cut_off`
 /// needn't be watched.
-async fn stuck(client: &Client, reports: &[Report], cut_off: &[u64]) -> Vec<u64> {
+async fn stuck(client: &Session, reports: &[Report], cut_off: &[u64]) -> Vec<u64> {
     let statuses = || reports.iter().map(Report::own_status);
     let committed = statuses().flatten().map(|status| status.committed).max();
     let watched = reports.iter().map(|report| async move {
@@ -183,7 +183,7 @@ async fn stuck(client: &Client, reports: &[Report], cut_off: &[u64]) -> Vec<u64>
 }
 
 /// A node's present status, by the way in which its report came.
-async fn ask_again(client: &Client, reports: &[Report], report: &Report) -> Option<NodeStatus> {
+async fn ask_again(client: &Session, reports: &[Report], report: &Report) -> Option<NodeStatus> {
     if let Some(position) = report.position {
         return client
             .fetch_local_from(position, &cluster::Status::new())
@@ -203,7 +203,7 @@ pub fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> 
         if let Ok(status) = &report.status
             && !status.alarms.is_empty()
         {
-            return Err(Failure::Refused(format!(
+            return Err(Failure::refused(format!(
                 "{} raised an alarm: {}",
                 report.address,
                 json!(status.alarms)
@@ -214,7 +214,7 @@ pub fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> 
         match &report.status {
             Ok(status) if status.removed || status.disk_hung || status.awaited_file.is_some() => {}
             Ok(status) if !problems.is_empty() && unknown_keys::explain(status, &statuses(reports)) => {}
-            Err(silence) => return Err(Failure::Unavailable(silence.clone())),
+            Err(silence) => return Err(Failure::unavailable(silence.clone())),
             Ok(status) if !status.majority => {
                 let leader = statuses(reports).into_iter().find(|other| other.leads());
                 let message = match leader {
@@ -224,7 +224,7 @@ pub fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> 
                     ),
                     None => format!("{}: this node can't reach a majority", report.address),
                 };
-                return Err(Failure::Unavailable(message));
+                return Err(Failure::unavailable(message));
             }
             Ok(_) => {}
         }

@@ -24,7 +24,7 @@ pub fn problems(statuses: &[&Status], confirmed: Option<u64>) -> Vec<Problem> {
                 "wait until it has before you stop another node",
             )
         };
-        Some(Problem::new(status.node, Failure::Unavailable, what, remedy))
+        Some(Problem::new(status.node, Failure::unavailable, what, remedy))
     };
     statuses
         .iter()
@@ -58,7 +58,7 @@ mod tests {
         ] {
             let found = problems(&[&crate::status::example_status(&fields)], confirmed).pop();
             match (found.map(|problem| problem.failure), expected) {
-                (Some(Failure::Unavailable(text)), Some(words)) => assert_eq!(text, Only(words), "{fields}"),
+                (Some(Failure::unavailable(text)), Some(words)) => assert_eq!(text, Only(words), "{fields}"),
                 (None, None) => {}
                 (failure, _) => panic!("{fields}: {failure:?} instead of {expected:?}"),
             }

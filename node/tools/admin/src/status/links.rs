@@ -45,7 +45,7 @@ pub fn problems(statuses: &[&Status], causes: &Causes) -> Vec<Problem> {
         };
         Problem::new(
             from,
-            Failure::Unavailable,
+            Failure::unavailable,
             &format!("can't reach node {to}, a voter ({why})"),
             &remedy,
         )

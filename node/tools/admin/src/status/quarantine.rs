@@ -82,7 +82,7 @@ impl Blocker {
         };
 
         let what = format!("{cause}, and waits for an election that the other nodes can't hold without it");
-        Problem::new(node, Failure::Unavailable, &what, remedy)
+        Problem::new(node, Failure::unavailable, &what, remedy)
     }
 }
 

@@ -1,11 +1,11 @@
 //! One node's response, as `gridseal status` judges it.
 
 use config::split_scheme;
-use gridseal_client::ApiResponse;
 use protocol::response::OLDEST_RELEASE;
 use protocol::response::node::status::Status as NodeStatus;
 use serde::Deserialize as _;
 use serde_json::Value;
+use session::Response;
 
 use super::causes::Causes;
 use super::{links, unknown_keys};
@@ -30,11 +30,11 @@ pub struct Report {
 
 impl Report {
     /// The report of a node that was called directly.
-    pub fn new(address: &str, position: Option<usize>, response: Result<ApiResponse, String>) -> Report {
+    pub fn new(address: &str, position: Option<usize>, response: Result<Response, String>) -> Report {
         let (status, body) = match response {
             Ok(response) if response.is_ok() => (
                 response.decode().map_err(|error| error.to_string()),
-                Some(response.body),
+                Some(response.into_body()),
             ),
             Ok(response) => {
                 let remedy = match response.status {

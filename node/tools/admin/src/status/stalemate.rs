@@ -133,7 +133,7 @@ impl Stalemate {
         } else {
             recovery
         };
-        Problem::new(server, Failure::Unavailable, &what, remedy)
+        Problem::new(server, Failure::unavailable, &what, remedy)
     }
 }
 

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use causes::Failure;
-use gridseal_client::{ApiRequest, ApiResponse, Client};
+use gridseal_client::ApiRequest;
 use protocol::request::cluster;
 use protocol::response::node::status::Status as NodeStatus;
 use session::leader;
+use session::{Response, Session};
 
 use super::report::Report;
 use crate::dial_out;
@@ -34,7 +35,7 @@ impl Targets {
 
     /// Asks each node for its status, directly or through the others. Also returns the nodes that only dial
     /// out.
-    pub(crate) async fn ask(&self, client: &Client) -> Result<(Vec<Report>, BTreeSet<u64>), Failure> {
+    pub(crate) async fn ask(&self, client: &Session) -> Result<(Vec<Report>, BTreeSet<u64>), Failure> {
         let request = ApiRequest::of(&cluster::Status::new()).local();
         let responses = client.request_all(&request).await?;
         let responding = (0..responses.len()).filter(|position| responses[*position].is_ok());
@@ -66,7 +67,7 @@ impl Targets {
 
     /// Refuses the status of another node than the one that is listed at this place. A certificate doesn't
     /// tell them apart if the nodes share it.
-    fn check_sender(&self, place: usize, response: ApiResponse) -> Result<ApiResponse, String> {
+    fn check_sender(&self, place: usize, response: Response) -> Result<Response, String> {
         match (self.listed.get(place), response.body["node"].as_u64()) {
             (Some(listed), Some(sender)) if response.is_ok() && sender != *listed => Err(format!(
                 "{}: node {sender} answered in place of node {listed}; check that node's api and bind_api in the cluster file",
@@ -79,7 +80,7 @@ impl Targets {
 
 /// The ids and addresses in a node's own cluster file, if it has other voters than `ids`. The built-in file
 /// is only a guess, as in another directory than that of `up --nodes 5`.
-pub async fn nodes_beyond(client: &Client, ids: &[u64]) -> Option<(Vec<u64>, Vec<String>)> {
+pub async fn nodes_beyond(client: &Session, ids: &[u64]) -> Option<(Vec<u64>, Vec<String>)> {
     let mut views = leader::views(client).await.ok()?.into_iter().flatten();
     // A node that was removed must still be reported.
     let differs = |status: &NodeStatus| {

@@ -10,7 +10,7 @@ pub fn problems(statuses: &[&Status]) -> Vec<Problem> {
     let problem = |status: &&Status| {
         Problem::new(
             status.node,
-            Failure::Refused,
+            Failure::refused,
             "still allows plain text, although all of its peers use TLS",
             "delete the line `peers = \"preferred\"` from its cluster file, and restart it",
         )

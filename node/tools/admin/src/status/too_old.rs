@@ -40,7 +40,7 @@ mod tests {
         let problems = find(&statuses, &[], &[], &[]);
         let first = &problems[0];
         assert_eq!(first.node, 3);
-        assert!(matches!(first.failure, causes::Failure::Refused(_)));
+        assert_eq!(first.failure.kind, causes::Kind::Refused);
         assert!(
             first
                 .text

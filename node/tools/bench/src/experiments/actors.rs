@@ -7,9 +7,10 @@
 use std::time::Duration;
 
 use causes::Failure;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use protocol::request::balancing::{IsSealed, SealEpoch};
 use serde_json::{Value, json};
+use session::Session;
 use session::poll::Poll;
 use tokio::time::Instant;
 
@@ -60,7 +61,7 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
 
 /// The median milliseconds until an epoch is certified: from when the ledger has sealed it, and from the
 /// request.
-async fn measure(client: &Client, population: &Population) -> Result<[f64; 2], Failure> {
+async fn measure(client: &Session, population: &Population) -> Result<[f64; 2], Failure> {
     workload::prepare(client, population).await?;
     let encoder = payload::encoder(Encoding::Packed, client, population, BATCH).await?;
     let mut recomputed = Latencies::default();
@@ -94,7 +95,7 @@ async fn measure(client: &Client, population: &Population) -> Result<[f64; 2], F
     Ok([recomputed, certified].map(|mut times| times.at(0.5) as f64 / 1e3))
 }
 
-async fn wait_for(client: &Client, name: &str, holds: impl Fn(u64) -> bool) -> Result<(), Failure> {
+async fn wait_for(client: &Session, name: &str, holds: impl Fn(u64) -> bool) -> Result<(), Failure> {
     let poll = Poll::new(PAUSE, TIMEOUT);
     while !holds(metric(client, name).await?) {
         pause(&poll, name.trim_end()).await?;
@@ -105,16 +106,16 @@ async fn wait_for(client: &Client, name: &str, holds: impl Fn(u64) -> bool) -> R
 async fn pause(poll: &Poll, awaited: &str) -> Result<(), Failure> {
     if !poll.again().await {
         let seconds = TIMEOUT.as_secs();
-        return Err(Failure::Broken(format!(
+        return Err(Failure::broken(format!(
             "still waiting for {awaited} after {seconds} s"
         )));
     }
     Ok(())
 }
 
-async fn metric(client: &Client, name: &str) -> Result<u64, Failure> {
+async fn metric(client: &Session, name: &str) -> Result<u64, Failure> {
     let metrics = client.send(0, &ApiRequest::get("/metrics")).await?;
-    let text = metrics.map_err(Failure::Unavailable)?.body;
+    let text = metrics.map_err(Failure::unavailable)?.body;
     metric_value(&String::from_utf8_lossy(&text), name)
-        .ok_or_else(|| Failure::Broken(format!("/metrics has no {name}")))
+        .ok_or_else(|| Failure::broken(format!("/metrics has no {name}")))
 }

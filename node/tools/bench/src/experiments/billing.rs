@@ -70,14 +70,14 @@ pub(super) async fn run(setup: &Setup, members: u64, options: &BillingOptions) -
     let (seconds, report) = time(&format!("community bill --month {MONTH} --final --json")).await?;
     let peak = cluster.peak_rss()?;
     let report: Report = serde_json::from_slice(&report)
-        .map_err(|error| Failure::Broken(format!("the output of `community bill`: {error}")))?;
+        .map_err(|error| Failure::broken(format!("the output of `community bill`: {error}")))?;
     let billed: i64 = report
         .invoices
         .iter()
         .map(|invoice| invoice.energy.from_community)
         .sum();
     if billed != shared.cast_signed() {
-        return Err(Failure::Broken(format!(
+        return Err(Failure::broken(format!(
             "the invoices have {billed} Wh from the community, but the file implies {shared}"
         )));
     }
@@ -181,7 +181,7 @@ async fn timed(program: &Path, dir: &Path, line: &str) -> Result<(f64, Vec<u8>),
     if output.status.success() {
         Ok((seconds, output.stdout))
     } else {
-        Err(Failure::Broken(format!(
+        Err(Failure::broken(format!(
             "`{line}` failed: {}",
             String::from_utf8_lossy(&output.stderr)
         )))

@@ -145,7 +145,7 @@ async fn level(cluster: &Cluster, leader: usize, follower: usize) -> Result<(), 
             return Ok(());
         }
         if !poll.again().await {
-            return Err(Failure::Broken(format!(
+            return Err(Failure::broken(format!(
                 "a follower has applied {applied:?} of {goal} entries after {} s",
                 TIMEOUT.as_secs()
             )));

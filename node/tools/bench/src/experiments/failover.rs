@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use causes::Failure;
-use gridseal_client::Client;
 use parking_lot::Mutex;
 use serde_json::json;
+use session::Session;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -36,7 +36,7 @@ const CHECK: Duration = Duration::from_secs(20);
 
 /// What the clients share.
 struct Shared {
-    client: Arc<Client>,
+    client: Arc<Session>,
     population: Population,
     schedule: Schedule,
     acknowledged: Mutex<Vec<Acknowledged>>,
@@ -99,7 +99,7 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
         match timeout(TIMEOUT, after).await {
             Ok(Ok(_)) => took.push(killed.elapsed()),
             _ => {
-                return Err(Failure::Unavailable(format!(
+                return Err(Failure::unavailable(format!(
                     "no write was acknowledged within {} s after the leader was killed",
                     TIMEOUT.as_secs()
                 )));
@@ -111,7 +111,7 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     // Sending fails only if the clients have exited; joining them below returns their errors.
     let _ = stop.send(true);
     while let Some(client) = clients.join_next().await {
-        client.map_err(|error| Failure::Broken(format!("a client task failed: {error}")))??;
+        client.map_err(|error| Failure::broken(format!("a client task failed: {error}")))??;
     }
     let sent = LoadResult {
         acknowledged: std::mem::take(&mut *shared.acknowledged.lock()),

@@ -33,7 +33,7 @@ pub(super) async fn run(
     meters: u64,
     seconds: Option<Duration>,
 ) -> Result<Finding, Failure> {
-    let broken = |error: io::Error| Failure::Broken(error.to_string());
+    let broken = |error: io::Error| Failure::broken(error.to_string());
     let epochs = days * EPOCHS_A_DAY;
     let values = days * EPOCHS_A_DAY * meters;
     let import_into = async |cluster: &Cluster, expected| {

@@ -102,7 +102,7 @@ pub(super) async fn run(setup: &Setup, settlements: u64) -> Result<Finding, Fail
         let balance = cluster.client.fetch(0, &Balance::new(meter, epoch)).await?;
         reads.add(asked.elapsed());
         if balance.totals().epoch != epoch {
-            return Err(Failure::Broken(format!(
+            return Err(Failure::broken(format!(
                 "unexpected balance for epoch {epoch}: {}",
                 json!(balance)
             )));

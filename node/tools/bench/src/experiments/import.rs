@@ -15,7 +15,7 @@ use causes::Failure;
 use formatting::decimal;
 use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use meters::EPOCH_SECONDS;
 use protocol::request::{asset, balancing};
 use protocol::response::Text;
@@ -24,6 +24,7 @@ use protocol::response::books::statement::Journal;
 use serde::Deserialize;
 use serde_json::json;
 use server::runtime::admin_command::AdminTask;
+use session::Session;
 use session::idempotency::random_key;
 use terminal::thousands;
 use tokio::process::Command;
@@ -57,7 +58,7 @@ pub(super) async fn run(setup: &Setup, days: u64, meters: u64) -> Result<Finding
     let mut cluster = Cluster::start(setup).await?;
     let epochs = days * EPOCHS_A_DAY;
     let file = cluster.path("meters.csv");
-    write(&file, epochs, meters).map_err(|error| Failure::Broken(format!("{}: {error}", file.display())))?;
+    write(&file, epochs, meters).map_err(|error| Failure::broken(format!("{}: {error}", file.display())))?;
     let values = epochs * meters;
 
     let cpu = || Ok::<f64, Failure>(cluster.cpu_s()?.iter().sum());
@@ -183,7 +184,7 @@ pub(super) async fn import(
     let counts = serde_json::from_str::<Summary>(&summary);
     if !counts.is_ok_and(|counts| [counts.new, counts.known, counts.sealed_epochs] == expected) {
         let [new, known, sealed] = expected;
-        return Err(Failure::Broken(format!(
+        return Err(Failure::broken(format!(
             "the import reported {summary}; expected {new} new and {known} known values, and {sealed} sealed epochs"
         )));
     }
@@ -194,12 +195,12 @@ pub(super) async fn import(
 pub(super) async fn output_of(mut command: Command, what: &str) -> Result<String, Failure> {
     let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await;
     let program = command.as_std().get_program().display();
-    let output = output.map_err(|error| Failure::Broken(format!("{program}: {error}")))?;
+    let output = output.map_err(|error| Failure::broken(format!("{program}: {error}")))?;
 
     if !output.status.success() {
         let notes = String::from_utf8_lossy(&output.stderr);
         let last = notes.lines().last().unwrap_or_default();
-        return Err(Failure::Broken(format!(
+        return Err(Failure::broken(format!(
             "{what} failed ({}): {last}",
             output.status
         )));
@@ -221,13 +222,13 @@ pub(super) async fn archived(cluster: &Cluster) -> Result<u64, Failure> {
 }
 
 /// Compares an epoch's journal with the file: each meter has its value once, and there is nothing else.
-async fn compare(client: &Client, node: usize, epoch: u64, meters: u64) -> Result<(), Failure> {
+async fn compare(client: &Session, node: usize, epoch: u64, meters: u64) -> Result<(), Failure> {
     let root = ledger::ROOT.to_string();
     let ask = ApiRequest::of(&balancing::Journal::new(&root, epoch));
-    let reply = client.send(node, &ask).await?.map_err(Failure::Unavailable)?;
+    let reply = client.send(node, &ask).await?.map_err(Failure::unavailable)?;
     let journal: Journal = reply.decode().map_err(|error| {
         let status = reply.status;
-        Failure::Broken(format!("epoch {epoch}: no journal (status {status}): {error}"))
+        Failure::broken(format!("epoch {epoch}: no journal (status {status}): {error}"))
     })?;
     let expected = (0..meters).map(|number| {
         let names = ["metered", LABEL, &root, &meter(number)].map(Text::from);
@@ -243,7 +244,7 @@ async fn compare(client: &Client, node: usize, epoch: u64, meters: u64) -> Resul
     expected.sort_unstable();
     match (0..found.len().max(expected.len())).find(|place| found.get(*place) != expected.get(*place)) {
         None => check_sealed(client, node, epoch, meters).await,
-        Some(place) => Err(Failure::Broken(format!(
+        Some(place) => Err(Failure::broken(format!(
             "epoch {epoch}: the ledger has {:?} where the file implies {:?}",
             found.get(place),
             expected.get(place)
@@ -251,7 +252,7 @@ async fn compare(client: &Client, node: usize, epoch: u64, meters: u64) -> Resul
     }
 }
 
-async fn check_sealed(client: &Client, node: usize, epoch: u64, meters: u64) -> Result<(), Failure> {
+async fn check_sealed(client: &Session, node: usize, epoch: u64, meters: u64) -> Result<(), Failure> {
     let ask = ApiRequest::of(&balancing::Epochs::new().before(epoch + 1).limit(1)).local();
     let listed: Vec<EpochSummary> = client.call(node, &ask).await?.parse(&ask.action)?;
     let state = listed.first();
@@ -260,7 +261,7 @@ async fn check_sealed(client: &Client, node: usize, epoch: u64, meters: u64) -> 
     if state.is_some_and(|state| state.archived || state.counts.as_ref().is_some_and(is_complete)) {
         Ok(())
     } else {
-        Err(Failure::Broken(format!(
+        Err(Failure::broken(format!(
             "epoch {epoch} is not sealed: {}",
             json!(state)
         )))

@@ -74,7 +74,7 @@ impl Values {
         let name = format!("meter-{meter}.csv");
         let path = cluster.path(&name);
         self.write(&path, meter, epochs)
-            .map_err(|error| Failure::Broken(format!("{}: {error}", path.display())))?;
+            .map_err(|error| Failure::broken(format!("{}: {error}", path.display())))?;
         Ok(name)
     }
 
@@ -95,7 +95,7 @@ impl Values {
 pub(super) async fn run(setup: &Setup, days: u64, meters: u64) -> Result<Finding, Failure> {
     let epochs = days * EPOCHS_A_DAY;
     if meters < 2 || epochs > MOST_EPOCHS {
-        return Err(Failure::Usage(format!(
+        return Err(Failure::usage(format!(
             "--import-ppas needs at least 2 meters, and at most the {} days that fit on one bill",
             MOST_EPOCHS / EPOCHS_A_DAY
         )));
@@ -203,10 +203,10 @@ async fn measure(
     let cpu_s = cluster.cpu_s()?.iter().sum::<f64>() - cpu_before;
 
     let output: Value = serde_json::from_slice(output.as_bytes())
-        .map_err(|error| Failure::Broken(format!("{} printed no JSON: {error}", named(line))))?;
+        .map_err(|error| Failure::broken(format!("{} printed no JSON: {error}", named(line))))?;
     for (field, value) in expected {
         if output[field] != *value {
-            return Err(Failure::Broken(format!(
+            return Err(Failure::broken(format!(
                 "{} reported {} as `{field}`; expected {value}",
                 named(line),
                 output[field]

@@ -97,12 +97,12 @@ async fn seal(
     let sealed = seal_epochs(client, leader, &[epoch], &format!("seal-{epoch}")).await?;
     let took = begun.elapsed();
     if sealed != [epoch] {
-        return Err(Failure::Broken(format!("epoch {epoch} had nothing to seal")));
+        return Err(Failure::broken(format!("epoch {epoch} had nothing to seal")));
     }
     let status = cluster.status(leader).await?;
     let block = status.newest_block.as_ref().map(|block| block.index);
     let block =
-        block.ok_or_else(|| Failure::Broken(format!("the leader reports no block: {}", json!(status))))?;
+        block.ok_or_else(|| Failure::broken(format!("the leader reports no block: {}", json!(status))))?;
     certified_everywhere(client, block).await?;
     Ok(took)
 }

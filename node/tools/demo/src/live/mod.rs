@@ -9,10 +9,10 @@ mod trader;
 
 use std::time::Duration;
 
-use causes::{Command, Failure};
-use gridseal_client::Client;
+use causes::{Command, Failure, Kind};
 use local_cluster::LiveSwitch;
 use server::fault_injection::{LiveCommand, LiveState};
+use session::Session;
 use terminal::{errln, outln};
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -29,14 +29,14 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// Live trading on one cluster.
 #[derive(Debug)]
 pub struct Live<'a> {
-    client: &'a Client,
+    client: &'a Session,
     switch: &'a LiveSwitch,
     plan: Plan,
 }
 
 impl<'a> Live<'a> {
     /// `demo_epochs` is the limit of the demonstration, if it had one.
-    pub fn new(client: &'a Client, switch: &'a LiveSwitch, demo_epochs: Option<usize>, limit: u16) -> Self {
+    pub fn new(client: &'a Session, switch: &'a LiveSwitch, demo_epochs: Option<usize>, limit: u16) -> Self {
         let plan = Plan::new(demo_epochs, limit);
         switch.set_range(plan.live.start, limit.into());
         Self { client, switch, plan }
@@ -48,7 +48,7 @@ impl<'a> Live<'a> {
         let checked = self
             .retry(async |trader| trader.check_before_demo(is_forced).await)
             .await;
-        checked.map_err(|why| Failure::Usage(self.refuse(&why)))
+        checked.map_err(|why| Failure::usage(self.refuse(&why)))
     }
 
     /// Finds the next epoch to trade, and offers the switch.
@@ -57,7 +57,7 @@ impl<'a> Live<'a> {
     /// `Usage` if this cluster can't have live trading.
     pub async fn prepare(&self) -> Result<u64, Failure> {
         let next = self.retry(async |trader| trader.position().await).await;
-        let next = next.map_err(|why| Failure::Usage(self.refuse(&why)))?;
+        let next = next.map_err(|why| Failure::usage(self.refuse(&why)))?;
         self.switch.set_traded(next - self.plan.live.start);
         if next < self.plan.live.end {
             self.switch.offer();
@@ -80,7 +80,7 @@ impl<'a> Live<'a> {
             let due = Instant::now() + PACE;
             self.trade(epoch)
                 .await
-                .map_err(|why| Failure::Refused(self.refuse(&why)))?;
+                .map_err(|why| Failure::refused(self.refuse(&why)))?;
             self.switch.set_traded(epoch + 1 - self.plan.live.start);
             if epoch + 1 < self.plan.live.end {
                 sleep_until(due).await
@@ -122,7 +122,7 @@ impl<'a> Live<'a> {
         self.switch.set_waiting(node.is_none());
         if let Some(node) = node {
             match step(Trader { client, node, plan }).await {
-                Err(Failure::Unavailable(_)) => {}
+                Err(failure) if failure.kind == Kind::Unavailable => {}
                 done => return done.map(Some),
             }
         }
@@ -131,7 +131,7 @@ impl<'a> Live<'a> {
     }
 
     fn refuse(&self, why: &Failure) -> String {
-        let finding = format!("Live trading is not available: {why}. {ADVICE}");
+        let finding = format!("Live trading is not available: {}. {ADVICE}", why.message);
         self.switch
             .end(LiveState::Unavailable, &format!("{finding}: {}", remedy()));
         format!("{finding}: {}", remedy().printed())

@@ -6,9 +6,9 @@
 use std::time::{Duration, SystemTime};
 
 use causes::Failure;
-use gridseal_client::Client;
 use protocol::Call;
 use protocol::request::{balancing, cluster, contract};
+use session::Session;
 use session::sealing::seal_epochs;
 use tokio::time::timeout;
 
@@ -20,7 +20,7 @@ use crate::{history, own_data};
 const ATTEMPT: Duration = Duration::from_secs(5);
 
 /// The position of a node that has a majority, if any. A node without an alarm is preferred, then the leader.
-pub(super) async fn node_with_majority(client: &Client) -> Result<Option<usize>, Failure> {
+pub(super) async fn node_with_majority(client: &Session) -> Result<Option<usize>, Failure> {
     let answers = client.fetch_all(&cluster::Status::new()).await?;
     let ranked = answers.into_iter().enumerate().filter_map(|(place, answer)| {
         let status = answer.ok()?;
@@ -30,10 +30,10 @@ pub(super) async fn node_with_majority(client: &Client) -> Result<Option<usize>,
     Ok(ranked.max().map(|(_, place)| place))
 }
 
-/// Makes its requests through one node. `Failure::Unavailable` is worth another attempt; other failures are
+/// Makes its requests through one node. `Failure::unavailable` is worth another attempt; other failures are
 /// final.
 pub(super) struct Trader<'a> {
-    pub(super) client: &'a Client,
+    pub(super) client: &'a Session,
     pub(super) node: usize,
     pub(super) plan: &'a Plan,
 }
@@ -50,7 +50,7 @@ impl Trader<'_> {
             return Ok(());
         }
         match own_data::find(self.client, self.node).await? {
-            Some(example) => Err(Failure::Refused(format!(
+            Some(example) => Err(Failure::refused(format!(
                 "this cluster has data of its own, such as {example}, and hasn't run the demonstration, which --demo would add"
             ))),
             None => Ok(()),
@@ -59,18 +59,18 @@ impl Trader<'_> {
 
     async fn check_past(&self) -> Result<(), Failure> {
         let epoch_ms = self.read(&cluster::Genesis::new()).await?.epoch_ms;
-        self.plan.check_past(epoch_ms, now_ms()).map_err(Failure::Refused)
+        self.plan.check_past(epoch_ms, now_ms()).map_err(Failure::refused)
     }
 
     /// The next epoch to trade, if the cluster is one for live trading.
     pub(super) async fn position(&self) -> Result<u64, Failure> {
         if !own_data::has_street(self.client, self.node).await? {
-            return Err(Failure::Refused(NO_DEMO.to_owned()));
+            return Err(Failure::refused(NO_DEMO.to_owned()));
         }
         self.check_past().await?;
         let Plan { demo, live, .. } = self.plan;
         let epochs = history::epochs(self.client, self.node, demo.start..live.end).await?;
-        let next = match self.plan.resume_at(&epochs).map_err(Failure::Refused)? {
+        let next = match self.plan.resume_at(&epochs).map_err(Failure::refused)? {
             None => live.start,
             Some(newest) => {
                 self.check_own(newest).await?;
@@ -86,7 +86,7 @@ impl Trader<'_> {
     /// Books and seals an epoch, or does what is missing of that.
     pub(super) async fn trade(&self, epoch: u64) -> Result<(), Failure> {
         let traded = timeout(ATTEMPT, self.book_and_seal(epoch)).await;
-        traded.unwrap_or_else(|_| Err(Failure::Unavailable(format!("epoch {epoch} takes too long"))))
+        traded.unwrap_or_else(|_| Err(Failure::unavailable(format!("epoch {epoch} takes too long"))))
     }
 
     async fn book_and_seal(&self, epoch: u64) -> Result<(), Failure> {
@@ -104,9 +104,8 @@ impl Trader<'_> {
         // Automatic sealing may come first; sealing again changes nothing. A key of its own keeps an attempt
         // from getting the remembered outcome of an earlier one, in which an asset may have been held.
         let key = format!("live-seal-{epoch}-{}", now_ms());
-        seal_epochs(self.client, self.node, &[epoch], &key)
-            .await
-            .map(drop)
+        seal_epochs(self.client, self.node, &[epoch], &key).await?;
+        Ok(())
     }
 
     /// Refuses an epoch whose values live trading didn't book.
@@ -121,7 +120,7 @@ impl Trader<'_> {
         {
             Ok(())
         } else {
-            Err(Failure::Refused(plan::foreign_values(epoch)))
+            Err(Failure::refused(plan::foreign_values(epoch)))
         }
     }
 
@@ -130,7 +129,7 @@ impl Trader<'_> {
             .status("active")
             .epoch(epoch)
             .limit(MAX_CONTRACTS);
-        plan::check_contracts(&self.read(&request).await?, epoch).map_err(Failure::Refused)
+        plan::check_contracts(&self.read(&request).await?, epoch).map_err(Failure::refused)
     }
 
     async fn is_sealed(&self, epoch: u64) -> Result<bool, Failure> {

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use causes::{Failure, at};
+use causes::{Failure, Kind, at};
 use community::money::CENT;
 use config::{Cluster, SHIPPED, identity};
 use formatting::decimal;
@@ -17,9 +17,10 @@ use futures::future::join_all;
 use gridseal_client::{ApiRequest, Client};
 use protocol::request::{asset, balancing, market};
 use server::base::seams::{Clock as _, SystemClock};
+use session::Session;
 use session::idempotency::random_key;
 use session::sealing::seal_some;
-use terminal::{errln, outln};
+use terminal::outln;
 use tokio::time::{sleep, timeout};
 
 use self::houses::{GATE, HOUSES, Houses, MARKET, name};
@@ -45,7 +46,7 @@ pub fn with_short_epochs(
     if let Ok(genesis) = identity::load_genesis(data)
         && genesis.epoch_ms > LONGEST_EPOCH_MS
     {
-        return Err(Failure::Usage(format!(
+        return Err(Failure::usage(format!(
             "--market needs epochs of at most {} s, but the cluster in {} has {} s; choose a new directory with --data DIR",
             LONGEST_EPOCH_MS / 1000,
             data.display(),
@@ -71,7 +72,7 @@ pub fn with_short_epochs(
 struct Site {
     node: u64,
     /// It knows only that node.
-    client: Client,
+    client: Session,
     houses: Vec<usize>,
     /// The epochs whose meter values the node hasn't acknowledged.
     unreported: BTreeSet<u64>,
@@ -119,7 +120,7 @@ impl Site {
 
 /// The street's market on one cluster.
 pub struct StreetMarket<'a> {
-    client: &'a Client,
+    client: &'a Session,
     epoch_ms: u64,
     sites: Vec<Site>,
     /// The epochs with values that aren't sealed yet.
@@ -130,7 +131,7 @@ pub struct StreetMarket<'a> {
 
 impl<'a> StreetMarket<'a> {
     /// Creates what is missing of the houses and their market. `client` has the nodes of `cluster`, in order.
-    pub async fn open(client: &'a Client, cluster: &Cluster) -> Result<Self, Failure> {
+    pub async fn open(client: &'a Session, cluster: &Cluster) -> Result<Self, Failure> {
         if client.find(0, &market::Get::new(MARKET)).await?.is_none() {
             client.write(0, &houses::terms(), random_key()?).await?;
         }
@@ -161,7 +162,7 @@ impl<'a> StreetMarket<'a> {
             let unsealed = fills.iter().filter(|fill| !fill.sealed);
             sites.push(Site {
                 node: node.id,
-                client: Client::new([node.api.clone()], epoch),
+                client: Session::new(Client::new([node.api.clone()], epoch), client.reporter().clone()),
                 houses,
                 unreported: unsealed.map(|fill| fill.epoch).chain([current + 1]).collect(),
             });
@@ -197,8 +198,11 @@ impl<'a> StreetMarket<'a> {
                 within(until_gate, async move {
                     if left > 0 {
                         site.unreported.insert(next);
-                        if let Err(Failure::Refused(why)) = site.order(street, agents, next).await {
-                            errln!("Node {}: {why}", site.node);
+                        if let Err(failure) = site.order(street, agents, next).await
+                            && failure.kind == Kind::Refused
+                        {
+                            let refusal = failure.reworded(|why| format!("Node {}: {why}", site.node));
+                            site.client.reporter().note(refusal.message);
                         }
                     }
                     site.report(street, current).await
@@ -266,7 +270,8 @@ async fn within<T>(
     step: impl Future<Output = Result<T, Failure>>,
 ) -> Result<Option<T>, Failure> {
     match timeout(limit, step).await {
-        Err(_) | Ok(Err(Failure::Unavailable(_))) => Ok(None),
+        Err(_) => Ok(None),
+        Ok(Err(failure)) if failure.kind == Kind::Unavailable => Ok(None),
         Ok(result) => result.map(Some),
     }
 }

@@ -12,7 +12,7 @@ use protocol::response::books::community::ListedRun;
 use protocol::response::books::run::{BillingRun, FILE_CAUSES};
 use serde::Serialize;
 
-use crate::session::Session;
+use crate::deployment::Deployment;
 
 const UNLISTED_METER: &str = "unlisted-meter";
 
@@ -79,21 +79,26 @@ impl causes::Cause for Cause {
 
 /// All causes of a new run: those that the node has found, and those of the files. `earlier` are the recorded
 /// runs.
-pub fn all(session: &Session, month: Month, run: &BillingRun, earlier: &[ListedRun]) -> Vec<Report> {
+pub fn all(deployment: &Deployment, month: Month, run: &BillingRun, earlier: &[ListedRun]) -> Vec<Report> {
     let mut reports = run.causes.clone().unwrap_or_default();
-    let own = of_files(session, month, &run.invoices, earlier);
+    let own = of_files(deployment, month, &run.invoices, earlier);
     reports.extend(own.iter().map(wording::report));
 
     for remedy in reports.iter_mut().flat_map(|report| &mut report.remedies) {
         for command in &mut remedy.commands {
-            *command = session.for_file(command.clone());
+            *command = deployment.for_file(command.clone());
         }
     }
     reports
 }
 
-fn of_files(session: &Session, month: Month, invoices: &[Invoice], earlier: &[ListedRun]) -> Vec<Cause> {
-    let operation = &session.operation;
+fn of_files(
+    deployment: &Deployment,
+    month: Month,
+    invoices: &[Invoice],
+    earlier: &[ListedRun],
+) -> Vec<Cause> {
+    let operation = &deployment.operation;
     let has_accepted_strangers = earlier.iter().any(|run| run.accepted.contains(UNLISTED_METER));
     let mut causes = meter_files::check(operation, month, invoices, has_accepted_strangers);
     causes.extend(vat::check(operation, invoices));
@@ -104,7 +109,7 @@ fn of_files(session: &Session, month: Month, invoices: &[Invoice], earlier: &[Li
     causes.extend(numbers.map(|reading| Cause::AmbiguousNumber { reading }));
 
     // The first run fixes the currency.
-    if earlier.is_empty() && session.has_default_currency() {
+    if earlier.is_empty() && deployment.has_default_currency() {
         let currency = operation.terms.currency.clone();
         causes.push(Cause::UnstatedCurrency { currency });
     }

@@ -21,6 +21,7 @@ use protocol::ErrorBody;
 use protocol::request::balancing::{AddSettlement, Journal};
 use serde_json::json;
 use server::base::seams::{Clock as _, SystemClock};
+use session::Session;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use self::actions::{Build, EPOCH_MS, KINDS, SCOPE};
@@ -41,7 +42,7 @@ const LIFETIME_MS: u64 = 14 * 60 * 1000;
 
 pub(super) async fn run(setup: &Setup, duration: Option<Duration>) -> Result<Finding, Failure> {
     if setup.rules < 2 {
-        return Err(Failure::Usage(
+        return Err(Failure::usage(
             "keys with roles need --rules 2 or later".to_owned(),
         ));
     }
@@ -55,7 +56,8 @@ pub(super) async fn run(setup: &Setup, duration: Option<Duration>) -> Result<Fin
     let genesis = identity::load_genesis(&cluster.path("data"))?;
     let client_of = |key| {
         let nodes = (0..cluster.client.len()).map(|node| cluster.client.address(node).to_owned());
-        Client::new(nodes, Duration::from_secs(120)).with_key(key, Some(&genesis))
+        let client = Client::new(nodes, Duration::from_secs(120)).with_key(key, Some(&genesis));
+        Session::new(client, cluster.client.reporter().clone())
     };
     let [hostile, other] = [1, 2].map(|n| SigningKey::from_bytes(&[n; 32]));
     let admin = client_of(identity::read_key(&identity::admin_key_path(
@@ -142,12 +144,12 @@ pub(super) async fn run(setup: &Setup, duration: Option<Duration>) -> Result<Fin
 }
 
 fn broken(error: impl std::fmt::Display) -> Failure {
-    Failure::Broken(format!("can't build an action: {error}"))
+    Failure::broken(format!("can't build an action: {error}"))
 }
 
 /// Sends actions of one kind to the nodes in turn. Returns the number of responses by error code.
 async fn flood(
-    client: &Client,
+    client: &Session,
     mut node: usize,
     (key, cluster): (&SigningKey, ClusterId),
     build: Build,
@@ -188,7 +190,7 @@ async fn flood(
 }
 
 /// Books a value at every interval, and checks that the journal has each once.
-async fn book(client: &Client, epoch: u64, until: Instant) -> Result<Vec<Duration>, Failure> {
+async fn book(client: &Session, epoch: u64, until: Instant) -> Result<Vec<Duration>, Failure> {
     let value = &AddSettlement::new("other", epoch, 1, "m");
     let times = std::iter::successors(Some(Instant::now()), |due| {
         Some(*due + INTERVAL).filter(|due| *due < until)
@@ -209,7 +211,7 @@ async fn book(client: &Client, epoch: u64, until: Instant) -> Result<Vec<Duratio
     if booked == latencies.len() {
         Ok(latencies)
     } else {
-        Err(Failure::Broken(format!(
+        Err(Failure::broken(format!(
             "the other key has {booked} values in its journal; expected {}",
             latencies.len()
         )))

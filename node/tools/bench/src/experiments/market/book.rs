@@ -114,7 +114,7 @@ impl Books {
         if *clearing == expected {
             Ok(())
         } else {
-            Err(Failure::Broken(format!(
+            Err(Failure::broken(format!(
                 "the book cleared as {clearing:?}, but its orders imply {expected:?}"
             )))
         }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use causes::Failure;
 use clap::Args;
 use config::identity;
-use gridseal_client::{ApiRequest, Client, new_nonce};
+use gridseal_client::{ApiRequest, new_nonce};
 use ledger::base::canonical::Canonical as _;
 use ledger::market::MAX_HORIZON;
 use ledger::query::certificate::verify_clearing;
@@ -21,6 +21,7 @@ use ledger::{Action, Epoch};
 use protocol::request::{asset, balancing, market};
 use serde_json::json;
 use server::base::seams::{Clock as _, SystemClock};
+use session::Session;
 use session::idempotency::random_key;
 use session::poll::Poll;
 use terminal::thousands;
@@ -77,7 +78,7 @@ pub(super) struct MarketOptions {
 
 pub(super) async fn run(setup: &Setup, members: u64, options: &MarketOptions) -> Result<Finding, Failure> {
     if setup.rules < 4 {
-        return Err(Failure::Usage("markets need --rules 4 or later".to_owned()));
+        return Err(Failure::usage("markets need --rules 4 or later".to_owned()));
     }
     let small = time_gates(setup, members, 1, options.market_rounds).await?;
     let large = time_gates(setup, members, 100, options.market_rounds.div_ceil(3)).await?;
@@ -133,7 +134,7 @@ async fn time_gates(setup: &Setup, members: u64, orders_each: u64, rounds: u64) 
         let proof = &answer.proof.proof;
         books.check(epoch, &Outcome::from(&proof.clearing))?;
         verify_clearing(proof, &genesis.nodes).map_err(|error| {
-            Failure::Broken(format!("the proof of the clearing of epoch {epoch}: {error}"))
+            Failure::broken(format!("the proof of the clearing of epoch {epoch}: {error}"))
         })?;
     }
     cluster.agreed().await?;
@@ -240,7 +241,7 @@ async fn seal_each(cluster: &Cluster, epochs: Range<u64>) -> Result<(), Failure>
 }
 
 /// Checks a batch's clearings, and that its seals back one member's fills. Returns the clearings' blocks.
-async fn check_batch(client: &Client, books: &Books, first: u64, seals: bool) -> Result<Vec<u64>, Failure> {
+async fn check_batch(client: &Session, books: &Books, first: u64, seals: bool) -> Result<Vec<u64>, Failure> {
     let last = first + BATCH - 1;
     let clearings = client
         .fetch(0, &market::Clearings::new(MARKET).from(first).to(last))
@@ -251,14 +252,14 @@ async fn check_batch(client: &Client, books: &Books, first: u64, seals: bool) ->
     let mut blocks = Vec::new();
     for (place, epoch) in (first..first + BATCH).rev().enumerate() {
         let (Some(clearing), Some(fill)) = (clearings.get(place), fills.get(place)) else {
-            return Err(Failure::Broken(format!(
+            return Err(Failure::broken(format!(
                 "epoch {epoch} lacks its clearing or its fill"
             )));
         };
         books.check(epoch, &Outcome::from(clearing))?;
         blocks.push(clearing.block);
         if fill.sealed != seals || (seals && fill.backed != Some(fill.bought)) {
-            return Err(Failure::Broken(format!(
+            return Err(Failure::broken(format!(
                 "a fill of epoch {epoch} doesn't match its meter values: {fill:?}"
             )));
         }
@@ -269,7 +270,7 @@ async fn check_batch(client: &Client, books: &Books, first: u64, seals: bool) ->
 /// Orders for `count` epochs, from the one that `first` picks for the time `lead_ms` from now, and returns
 /// that epoch. If its gate comes first, it doubles `lead_ms` and starts over.
 async fn order(
-    client: &Client,
+    client: &Session,
     books: &Books,
     count: u64,
     lead_ms: &mut u64,
@@ -298,7 +299,7 @@ async fn order(
 }
 
 /// Waits until every node has the certificate of a clearing.
-async fn until_certified(client: &Client, epoch: u64) -> Result<(), Failure> {
+async fn until_certified(client: &Session, epoch: u64) -> Result<(), Failure> {
     let request = market::Clearings::new(MARKET).from(epoch).to(epoch);
     let poll = Poll::new(POLL, TIMEOUT);
     for node in 0..client.len() {
@@ -310,7 +311,7 @@ async fn until_certified(client: &Client, epoch: u64) -> Result<(), Failure> {
             if !poll.again().await {
                 let node = client.address(node);
                 let seconds = TIMEOUT.as_secs();
-                return Err(Failure::Broken(format!(
+                return Err(Failure::broken(format!(
                     "{node} has no certified clearing of epoch {epoch} after {seconds} s"
                 )));
             }

@@ -68,7 +68,7 @@ pub(super) async fn run(
     let own = dir.join(format!("study-{}", idempotency::random_key()?));
     let root = options.keep.as_ref().unwrap_or(&own);
     std::fs::create_dir(root).map_err(|error| {
-        Failure::Usage(format!(
+        Failure::usage(format!(
             "{}: {error}; expected a new directory in an existing one",
             root.display()
         ))
@@ -142,7 +142,7 @@ fn jobs(town: Town, shape: Shape) -> Vec<Job> {
 }
 
 fn broken(path: &Path, error: &dyn std::fmt::Display) -> Failure {
-    Failure::Broken(format!("{}: {error}", path.display()))
+    Failure::broken(format!("{}: {error}", path.display()))
 }
 
 /// Writes the meter files. Returns their bytes, and the watt-hours used and produced.
@@ -152,7 +152,7 @@ async fn generate(town: Town, shape: Shape, folder: PathBuf) -> Result<(u64, [u6
         Ok((bytes.map_err(|error| broken(&folder, &error))?, town.totals()))
     };
     let written = tokio::task::spawn_blocking(write).await;
-    written.map_err(|error| Failure::Broken(format!("generating meter files: {error}")))?
+    written.map_err(|error| Failure::broken(format!("generating meter files: {error}")))?
 }
 
 /// Runs a study, whose results must have the `totals` of its files.
@@ -173,7 +173,7 @@ async fn measure(program: &Path, folder: &Path, job: &Job, totals: [u64; 2]) -> 
     Ok(cost)
 }
 
-/// Fails with [`Failure::Refused`] if the program finds its input invalid.
+/// Fails with [`Failure::refused`] if the program finds its input invalid.
 async fn time(command: &mut Command, program: &Path) -> Result<Cost, Failure> {
     command
         .stdin(Stdio::null())
@@ -197,7 +197,7 @@ async fn time(command: &mut Command, program: &Path) -> Result<Cost, Failure> {
     let message = String::from_utf8_lossy(&output.stderr).trim().to_owned();
     match output.status.code() {
         Some(0) => Ok(Cost { seconds, peak_rss }),
-        Some(2) => Err(Failure::Refused(message)),
+        Some(2) => Err(Failure::refused(message)),
         _ => Err(broken(program, &format!("{}: {message}", output.status))),
     }
 }

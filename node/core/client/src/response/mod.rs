@@ -1,26 +1,15 @@
 //! A node's response, raw or parsed as JSON.
 
-use std::sync::OnceLock;
+mod call_error;
 
-use causes::Command;
+use causes::{Command, Message, message};
 use hyper::body::Bytes;
 use protocol::id_text::quoted_id;
 use serde::Deserialize as _;
 use serde_json::Value;
 
+pub use self::call_error::CallError;
 use crate::Error;
-
-/// Returns a program's own message for a refusal, or `None` to keep the node's.
-type Rewording = fn(&ApiResponse) -> Option<String>;
-
-static REWORDING: OnceLock<Rewording> = OnceLock::new();
-
-/// Has [`ApiResponse::ok`] word refusals for this program's users. A node words them for callers of the API.
-/// Only the first call has an effect.
-#[doc(hidden)]
-pub fn reword_refusals(rewording: Rewording) {
-    REWORDING.get_or_init(|| rewording);
-}
 
 /// A response with its body unparsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -109,13 +98,16 @@ impl ApiResponse {
         self.body["error"]["message"].as_str().unwrap_or_default()
     }
 
-    /// The refusal's message for the terminal, with its commands as they can be pasted. A node of 0.12.0 lists
-    /// no commands, so its message stays as it is.
+    /// The refusal's message with its commands.
     #[doc(hidden)]
     #[must_use]
-    pub fn printed_message(&self) -> String {
+    pub fn reason(&self) -> Message {
         let mentions = Vec::<Command>::deserialize(&self.body["error"]["mentions"]);
-        causes::complete(self.message(), &mentions.unwrap_or_default())
+        Message::from(self.message()).mentioning(&mentions.unwrap_or_default())
+    }
+
+    fn is_outcome_unknown(&self) -> bool {
+        is_outcome_unknown(self.status, self.now)
     }
 
     /// The refusal's code, or "" if there is none.
@@ -127,69 +119,80 @@ impl ApiResponse {
     /// Says which node refused, with its code and its message.
     #[doc(hidden)]
     #[must_use]
-    pub fn explanation(&self) -> String {
+    pub fn explanation(&self) -> Message {
         let refusal = format!("{} answered {} {}", self.node, self.status, self.code());
 
         // A proxy's message may be a whole web page. That of a redirect is our own.
         let is_ours = self.now.is_some() || self.code() == "redirect";
         if is_ours && !self.message().is_empty() {
-            format!("{refusal}: {}", self.printed_message())
+            message!("{refusal}: {reason}"; reason = self.reason())
         } else {
-            refusal
+            refusal.into()
         }
     }
 
     /// Describes the missing signatures if the write is pending; `None` otherwise.
     #[must_use]
     pub fn pending(&self) -> Option<String> {
+        self.awaited_signatures().map(|message| message.text)
+    }
+
+    /// [`ApiResponse::pending`] with its command.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn awaited_signatures(&self) -> Option<Message> {
         let digest = self.body["pending"].as_str()?;
         // An asset's metadata may have a field of that name.
         let is_write = self.body["missing"]["parties"].is_array() && self.body["assetId"].is_null();
-        is_write.then(|| {
-            let otherwise = self.body["valid_from"].as_u64().map(|epoch| {
-                format!(". Without them it applies from epoch {epoch} on, after the notice of the contracts that it touches")
-            });
-            format!(
-                "signed, but not in effect: it waits for {}, who sign with `{}`{}",
-                missing_in_words(&self.body["missing"]),
-                Command::new("approve").operand(digest).option("key", "FILE").printed(),
-                otherwise.unwrap_or_default()
-            )
-        })
+        if !is_write {
+            return None;
+        }
+
+        let otherwise = self.body["valid_from"].as_u64().map(|epoch| {
+            format!(". Without them it applies from epoch {epoch} on, after the notice of the contracts that it touches")
+        });
+        Some(message!(
+            "signed, but not in effect: it waits for {}, who sign with `{approve}`{}",
+            missing_in_words(&self.body["missing"]),
+            otherwise.unwrap_or_default();
+            approve = Command::new("approve").operand(digest).option("key", "FILE")
+        ))
     }
 
     /// Returns the body of a write that has taken effect, or else an error that describes the refusal or the
     /// missing signatures.
     pub fn done(self, what: &str) -> Result<Value, Error> {
-        match self.pending() {
-            Some(waiting) => Err(Error::Refused(format!("{what}: {waiting}"))),
-            None => self.ok(what),
-        }
+        Ok(self.require_done(what)?.body)
     }
 
     /// Returns the body of a 2xx response, or else an error that describes the refusal. It is
     /// [`Error::NoAnswer`] if the status leaves the outcome open.
     pub fn ok(self, what: &str) -> Result<Value, Error> {
-        if self.is_ok() {
-            return Ok(self.body);
-        }
+        Ok(self.require_ok(what)?.body)
+    }
 
-        let reworded = REWORDING.get().and_then(|reword| reword(&self));
-        let mut message = reworded.unwrap_or_else(|| self.printed_message());
-        if message.is_empty() {
-            message += "no reason given";
+    /// The check of [`ApiResponse::done`].
+    #[doc(hidden)]
+    pub fn require_done(self, what: &str) -> Result<Self, CallError> {
+        match self.awaited_signatures() {
+            Some(waiting) => Err(CallError::Other {
+                error: Error::Refused(format!("{what}: {waiting}")),
+                mentions: waiting.mentions,
+            }),
+            None => self.require_ok(what),
         }
-        let text = format!(
-            "{what}: {} {}: {message} ({})",
-            self.status,
-            self.code(),
-            self.node
-        );
-        if is_outcome_unknown(self.status, self.now) {
-            Err(Error::NoAnswer(text))
-        } else {
-            Err(Error::Refused(text))
+    }
+
+    /// The check of [`ApiResponse::ok`].
+    #[doc(hidden)]
+    pub fn require_ok(self, what: &str) -> Result<Self, CallError> {
+        if self.is_ok() {
+            return Ok(self);
         }
+        Err(CallError::Response {
+            what: what.to_owned(),
+            response: Box::new(self),
+        })
     }
 }
 

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use community::layout::Ids;
-use gridseal_client::Client;
 use protocol::input::ids::normalized as normalized_id;
+use session::Session;
 use study::Operation;
 use terminal::text;
 
@@ -12,18 +12,18 @@ use terminal::text;
 pub const FILE: &str = "community.toml";
 
 /// A community's file, and a cluster that can operate it.
-pub struct Session {
+pub struct Deployment {
     /// What the file says.
     pub operation: Operation,
     /// The community's ids in the ledger.
     pub ids: Ids,
     /// A client of the cluster.
-    pub client: Client,
+    pub client: Session,
     /// The file's path.
     pub file: PathBuf,
 }
 
-impl Session {
+impl Deployment {
     /// Makes a `community` command use the same file and variant.
     pub(crate) fn for_file(&self, mut command: causes::Command) -> causes::Command {
         if self.file != Path::new(FILE) {

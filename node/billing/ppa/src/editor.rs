@@ -2,7 +2,7 @@
 
 use causes::{Command, Failure, printed};
 use formatting::shell_word as quoted;
-use gridseal_client::{ApiRequest, ApiResponse, Client, missing_in_words};
+use gridseal_client::{ApiRequest, missing_in_words};
 use jiff::tz::TimeZone;
 use ledger::{Digest, Role};
 use proofs::bill::is_of_community;
@@ -15,6 +15,7 @@ use serde_json::json;
 use session::epoch_clock::EpochClock;
 use session::idempotency::random_key;
 use session::refusals;
+use session::{Response, Session};
 use terminal::text::{self, say};
 
 use crate::booked::Booked;
@@ -22,12 +23,12 @@ use crate::calendar::Calendar;
 use crate::rights::KeyRights;
 
 /// One command's work on a cluster's PPAs.
-pub struct Session<'a> {
+pub struct Editor<'a> {
     /// The value of `--from`.
     from: Option<&'a str>,
     force: bool,
     /// The client, with the user's key.
-    pub client: Client,
+    pub client: Session,
     /// The cluster's epochs when the command began.
     pub calendar: Calendar,
     /// What the key may do.
@@ -46,25 +47,25 @@ pub(crate) fn approval(digest: Digest) -> String {
     format!("  {}", approve.printed())
 }
 
-impl<'a> Session<'a> {
+impl<'a> Editor<'a> {
     /// Reads the cluster's clock and the key's rights. `from` and `force` are the options of those names.
     pub async fn open(
-        client: Client,
+        client: Session,
         zone: TimeZone,
         from: Option<&'a str>,
         force: bool,
     ) -> Result<Self, Failure> {
         let calendar = Calendar::new(EpochClock::fetch(&client).await?, zone);
         let rights = KeyRights::read(&client).await?;
-        let session = Session {
+        let editor = Editor {
             from,
             force,
             client,
             calendar,
             rights,
         };
-        session.warn_of_distant_number("from", from).await?;
-        Ok(session)
+        editor.warn_of_distant_number("from", from).await?;
+        Ok(editor)
     }
 
     /// Whether the ledger itself keeps pools whole.
@@ -124,7 +125,7 @@ impl<'a> Session<'a> {
         self.from.map(|text| self.calendar.read("from", text)).transpose()
     }
 
-    /// Like [`Session::date`], and `start` is this PPA's first epoch.
+    /// Like [`Editor::date`], and `start` is this PPA's first epoch.
     pub fn date_in(&self, ppa: &Ppa) -> Result<Option<u64>, Failure> {
         if self.is_from_start() {
             Ok(Some(ppa.lifetime().start))
@@ -142,7 +143,7 @@ impl<'a> Session<'a> {
         if self.force {
             Ok(())
         } else {
-            Err(Failure::Refused(format!(
+            Err(Failure::refused(format!(
                 "{reason}. To do it anyway, add --force"
             )))
         }
@@ -169,13 +170,13 @@ impl<'a> Session<'a> {
     fn unknown(&self, id: &str) -> Failure {
         let id = quoted(id);
         if !self.rights.are_reads_private() {
-            return Failure::Refused(format!(
+            return Failure::refused(format!(
                 "there is no PPA {id}; `{}` shows yours",
                 printed("ppa list")
             ));
         }
 
-        Failure::Refused(format!(
+        Failure::refused(format!(
             "there is no PPA {id} that your key may read; `{ppa_list}` shows yours. If the id is right, this needs the role \
              `operator` on its seller or buyer, and {}",
             self.how_to_grant(None),
@@ -189,7 +190,7 @@ impl<'a> Session<'a> {
             return Ok(());
         }
 
-        Err(Failure::Refused(format!(
+        Err(Failure::refused(format!(
             "this needs the role `operator` on {}. If that id and your key are right, {}",
             quoted(seller),
             self.how_to_grant(Some(seller))
@@ -197,7 +198,7 @@ impl<'a> Session<'a> {
     }
 
     fn how_to_grant(&self, scope: Option<&str>) -> String {
-        refusals::how_to_grant(Role::Operator, scope, self.client.signer().as_ref())
+        refusals::how_to_grant(Role::Operator, scope, self.client.signer().as_ref()).printed()
     }
 
     /// Refuses an asset that `gridseal community` manages.
@@ -214,7 +215,7 @@ impl<'a> Session<'a> {
         {
             return Ok(());
         }
-        Err(Failure::Refused(format!(
+        Err(Failure::refused(format!(
             "{} belongs to a community, whose contracts follow its file; edit that, and run `{community_apply}`",
             quoted(asset),
             community_apply = printed("community apply")
@@ -222,7 +223,7 @@ impl<'a> Session<'a> {
     }
 
     /// Sends a write with a new idempotency key.
-    pub async fn send(&self, request: &impl Call) -> Result<ApiResponse, Failure> {
+    pub async fn send(&self, request: &impl Call) -> Result<Response, Failure> {
         Ok(self
             .client
             .call(0, &ApiRequest::of(request).with_key(random_key()?))
@@ -231,7 +232,7 @@ impl<'a> Session<'a> {
 
     /// Sends a new version with its date as a time. The node would warn of a price step in five years if that
     /// came as a number.
-    pub async fn send_version(&self, version: &contract::Replace) -> Result<ApiResponse, Failure> {
+    pub async fn send_version(&self, version: &contract::Replace) -> Result<Response, Failure> {
         let mut body = json!(version);
         if let Some(from) = version.valid_from {
             body["valid_from"] = self.calendar.argument(from).into();
@@ -251,7 +252,7 @@ impl<'a> Session<'a> {
         &self,
         request: R,
         dated: fn(R, u64) -> R,
-    ) -> Result<ApiResponse, Failure> {
+    ) -> Result<Response, Failure> {
         let given = self.date()?;
         let response = self
             .send(&dated(request.clone(), given.unwrap_or(self.calendar.next())))
@@ -267,7 +268,7 @@ impl<'a> Session<'a> {
 
     /// If the write waits for signatures, says what would then be the case and who must sign, and returns
     /// true.
-    pub async fn report_waiting(&self, response: &ApiResponse, from: Option<u64>, effect: &str) -> bool {
+    pub async fn report_waiting(&self, response: &Response, from: Option<u64>, effect: &str) -> bool {
         let Ok(waiting) = response.decode::<Pending>() else {
             return false;
         };
