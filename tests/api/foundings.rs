@@ -10,7 +10,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use config::{Cluster, SHIPPED, Tls};
-use gridseal_client::{ApiRequest, Client, trust_ca_file};
+use gridseal_client::{ApiRequest, Client, Connector};
 use local_cluster::{NodeProcess, NodeSpec};
 use protocol::request::ALL;
 use protocol::spec::Spec;
@@ -198,11 +198,12 @@ async fn assert_private(way: &str, founded: &Founded) {
     trade(home, epoch);
 
     let file = home.join("cluster.toml");
+    let mut connector = Connector::default();
     if let Some(ca) = Tls::read(&file).expect("valid").ca {
-        trust_ca_file(&ca).expect("certificates");
+        connector = connector.with_ca_file(&ca).expect("certificates");
     }
     let api = Cluster::read(&file).expect("valid").nodes.remove(1).api;
-    let client = || Client::new([api.clone()], Duration::from_secs(30));
+    let client = || connector.client([api.clone()], Duration::from_secs(30));
 
     // The search must be able to find something.
     let own = survey(&client().with_token(owner), epoch).await;

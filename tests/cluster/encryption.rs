@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use gridseal_client::stream::StreamClient;
+use gridseal_client::{ApiRequest, Connector, Error};
 use serde_json::{Value, json};
 
 use super::membership::{add_voter, epoch, lead, make_key, member};
@@ -240,7 +241,7 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
         );
     }
 
-    gridseal_client::trust_ca_file(&ca).expect("a certificate");
+    let connector = Connector::default().with_ca_file(&ca).expect("a certificate");
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let settlement = |n: u64| ledger::Settlement {
         meter: format!("meter-{n}").as_str().try_into().expect("an id"),
@@ -251,7 +252,7 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
         autoseal: None,
     };
     let streamed = runtime.block_on(async {
-        let stream = StreamClient::connect(&url).await?;
+        let stream = StreamClient::connect_with(&connector, &url).await?;
         stream.settle((0..3_000).map(settlement).collect(), None).await
     });
     streamed.expect("a response");
@@ -261,6 +262,66 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
         code == 0 && stdout.contains(r#""meter": "meter-2999""#),
         "{stdout}{stderr}"
     );
+}
+
+/// A running node that serves HTTPS with a certificate of its own, and a connector that trusts it.
+fn cluster_with_own_certificate() -> (Cluster, Connector) {
+    let mut cluster = Plan::nodes(1).prepare();
+    certificate(&cluster, "api", "127.0.0.1");
+    cluster.set_options("[tls]\nca = \"api.pem\"\n");
+    let text = fs::read_to_string(cluster.file()).expect("the cluster file");
+    let https = "https_cert = \"api.pem\"\nhttps_key = \"api.key\"\napi = \"https://";
+    fs::write(cluster.file(), text.replace("api = \"", https)).expect("the cluster file");
+
+    cluster.spawn(1);
+    eventually("the node answers", SOON, || {
+        (cluster.cli(&["call", "asset.find"]).code == 0).then_some(())
+    });
+
+    let connector = Connector::default().with_ca_file(&cluster.path("api.pem"));
+    (cluster, connector.expect("a certificate"))
+}
+
+#[test]
+fn clients_of_two_clusters_in_one_process_share_neither_trust_nor_plain_text() {
+    let (first, strict) = cluster_with_own_certificate();
+    let (second, lenient) = cluster_with_own_certificate();
+    let lenient = lenient.with_plain_text();
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let url = |cluster: &Cluster| format!("https://{}", cluster.api(1));
+    let health = ApiRequest::get("/healthz");
+
+    for (connector, own, other) in [(&strict, &first, &second), (&lenient, &second, &first)] {
+        let client = connector.client([url(own), url(other)], SOON);
+        eventually("the client reaches its own cluster", SOON, || {
+            let sent = runtime
+                .block_on(client.send(0, &health))
+                .expect("a valid request");
+            sent.ok().filter(|response| response.is_ok())
+        });
+        eventually("it refuses the other's certificate", SOON, || {
+            let sent = runtime
+                .block_on(client.send(1, &health))
+                .expect("a valid request");
+            let why = sent.expect_err("an untrusted node");
+            why.says(phrase!("issuer is not trusted")).then_some(())
+        });
+    }
+
+    // As a client's address, 0.0.0.0 leads to this host, but counts as another.
+    let send_token = |connector: &Connector, cluster: &Cluster| {
+        let address = cluster.api(1).replace("127.0.0.1", "0.0.0.0");
+        let client = connector.client([address], SOON).with_token("a-token");
+        runtime.block_on(client.request(0, &health))
+    };
+    let response = eventually("the token is sent", SOON, || {
+        send_token(&lenient, &second)
+            .expect("plain text is accepted")
+            .ok()
+    });
+    assert_eq!(response.code(), "https_required");
+    let withheld = send_token(&strict, &first);
+    assert!(matches!(withheld, Err(Error::Impossible(_))), "{withheld:?}");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use calls::idempotency::random_key;
 use calls::refusals;
 use causes::{Failure, printed};
 use clap::{Args, Subcommand};
-use gridseal_client::{ApiRequest, ApiResponse, Client};
+use gridseal_client::{ApiRequest, ApiResponse, Client, Connector};
 use ledger::{AssetId, Role};
 use protocol::Call as _;
 use protocol::request::asset;
@@ -48,9 +48,9 @@ struct Add {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let Verb::Add(add) = self.verb;
-        add.run().await.map_err(text::printable_failure)
+        add.run(connector).await.map_err(text::printable_failure)
     }
 }
 
@@ -69,10 +69,10 @@ async fn look_up(client: &Client, id: &str) -> Result<ApiResponse, Failure> {
 }
 
 impl Add {
-    async fn run(self) -> Result<(), Failure> {
+    async fn run(self, connector: &Connector) -> Result<(), Failure> {
         refusals::needs(Role::Operator, Some(&self.id));
 
-        let client = self.connection.connect(TIMEOUT).await?;
+        let client = self.connection.connect(TIMEOUT, connector).await?;
         let id = quoted(&self.id);
 
         let found = look_up(&client, &self.id).await?;

@@ -9,6 +9,7 @@ use calls::refusals;
 use clap::Args;
 use config::Exposure;
 use forward::Config;
+use gridseal_client::Connector;
 use ledger::Role;
 use terminal::causes;
 use tokio::signal::unix::{SignalKind, signal};
@@ -58,7 +59,7 @@ const EXAMPLE: &str = r#"An example of the file (docs/reference/forwarder.md has
   registers = [{ direction = "fed-in", path = "ENERGY.Total" }]"#;
 
 impl Forward {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let text = gridseal_table::toml_file::read(&self.file);
         let text = text.map_err(|error| Failure::Usage(format!("{}: {error}", self.file.display())))?;
         let mut config = Config::parse(&self.file, &text)?;
@@ -66,9 +67,10 @@ impl Forward {
             config.use_stdin();
         }
 
+        let mut connector = connector.clone();
         // The cluster file has no say about the broker, because it comes from the cluster's operator.
         if config.accepts_plain_text() || self.accept.iter().any(|name| name == Exposure::PLAIN_TEXT) {
-            gridseal_client::accept_plain_text();
+            connector = connector.with_plain_text();
         } else if let Some(broker) = config.broker_with_plain_password() {
             return Err(causes::stop(
                 "nothing was sent",
@@ -101,7 +103,9 @@ impl Forward {
         }
 
         refusals::needs(Role::Metering, None);
-        let client = self.connection.client(Duration::from_secs(self.timeout))?;
+        let client = self
+            .connection
+            .client(Duration::from_secs(self.timeout), &connector)?;
         let outcome = {
             let _plain = Plain::begin();
             forward::run(&config, &client, stop).await

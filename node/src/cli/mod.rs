@@ -43,6 +43,7 @@ use causes::Failure;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
+use gridseal_client::Connector;
 
 /// Settles off-grid electricity trades (PPAs) on a replicated ledger, with bills that verify offline.
 #[derive(Debug, Parser)]
@@ -56,6 +57,9 @@ struct Cli {
     /// Trust the PEM certificates in this file for https:// addresses, besides the system's.
     #[arg(long, value_name = "FILE", global = true, display_order = 900)]
     ca: Option<PathBuf>,
+    /// Whether the subcommand was given `--accept plain-text`.
+    #[arg(skip)]
+    accepts_plain_text: bool,
 }
 
 #[derive(Debug, Subcommand)]
@@ -137,10 +141,12 @@ fn parse() -> Result<Cli, clap::Error> {
     let mut command = help::grouped(Cli::command());
     let mut matches = command.try_get_matches_from_mut(std::env::args_os())?;
     printed_commands::remember_connection(&matches);
-    if support::plain_text_option::is_given(&matches) {
-        gridseal_client::accept_plain_text();
-    }
-    Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))
+    let accepts_plain_text = support::plain_text_option::is_given(&matches);
+    let cli = Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))?;
+    Ok(Cli {
+        accepts_plain_text,
+        ..cli
+    })
 }
 
 /// The command that describes an action, if the arguments are `call ACTION --help`. clap would print the
@@ -166,10 +172,22 @@ fn workers() -> usize {
     std::thread::available_parallelism().map_or(1, |cores| (cores.get() / 2).max(1))
 }
 
-async fn run(cli: Cli) -> Result<(), Failure> {
-    if let Some(ca) = &cli.ca {
-        gridseal_client::trust_ca_file(ca).map_err(|why| Failure::Usage(format!("--ca {why}")))?;
+/// What the command line says to trust and accept. A command that reads a cluster file extends it.
+fn connector_of(cli: &Cli) -> Result<Connector, Failure> {
+    let mut connector = Connector::default();
+    if cli.accepts_plain_text {
+        connector = connector.with_plain_text();
     }
+    if let Some(ca) = &cli.ca {
+        connector = connector
+            .with_ca_file(ca)
+            .map_err(|why| Failure::Usage(format!("--ca {why}")))?;
+    }
+    Ok(connector)
+}
+
+async fn run(cli: Cli) -> Result<(), Failure> {
+    let connector = connector_of(&cli)?;
     let command = cli.command.unwrap_or(Command::Up(cli.up));
     let written = match &command {
         Command::Up(up) => vec![up.place.data.clone()],
@@ -179,42 +197,42 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Recover(recover) => vec![recover.place.data.clone()],
         _ => Vec::new(),
     };
-    admin::ownership::preserving(written, dispatch(command)).await
+    admin::ownership::preserving(written, dispatch(command, connector)).await
 }
 
 /// Boxes each command's future. Unboxed, all of them would be inlined into one function, which every code
 /// generation unit that polls it compiles again.
 #[inline(never)]
-fn dispatch(command: Command) -> LocalBoxFuture<'static, Result<(), Failure>> {
+fn dispatch(command: Command, connector: Connector) -> LocalBoxFuture<'static, Result<(), Failure>> {
     match command {
-        Command::Up(command) => async move { command.run().await }.boxed_local(),
-        Command::Node(command) => async move { command.run().await }.boxed_local(),
-        Command::Call(command) => async move { command.run().await }.boxed_local(),
-        Command::Token(command) => async move { command.run().await }.boxed_local(),
-        Command::Pending(command) => async move { command.run().await }.boxed_local(),
-        Command::Approve(command) => async move { command.run().await }.boxed_local(),
-        Command::Status(command) => async move { command.run().await }.boxed_local(),
-        Command::Log(command) => async move { command.run().await }.boxed_local(),
-        Command::Role(command) => async move { command.run().await }.boxed_local(),
-        Command::Asset(command) => async move { command.run().await }.boxed_local(),
-        Command::Ppa(command) => async move { command.run().await }.boxed_local(),
-        Command::Book(command) => async move { command.run().await }.boxed_local(),
-        Command::Seal(command) => async move { command.run().await }.boxed_local(),
-        Command::Bill(command) => async move { command.run().await }.boxed_local(),
+        Command::Up(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Node(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Call(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Token(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Pending(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Approve(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Status(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Log(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Role(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Asset(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Ppa(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Book(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Seal(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Bill(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Invoice(command) => async move { command.run() }.boxed_local(),
         Command::Verify(command) => async move { command.run() }.boxed_local(),
-        Command::Audit(command) => async move { command.run().await }.boxed_local(),
-        Command::Keys(command) => async move { command.run().await }.boxed_local(),
-        Command::Member(command) => async move { command.run().await }.boxed_local(),
-        Command::Rules(command) => async move { command.run().await }.boxed_local(),
-        Command::Backup(command) => async move { command.run().await }.boxed_local(),
-        Command::Recover(command) => async move { command.run().await }.boxed_local(),
-        Command::Break(command) => async move { command.run().await }.boxed_local(),
+        Command::Audit(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Keys(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Member(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Rules(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Backup(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Recover(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Break(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Bench(command) => async move { command.run().await }.boxed_local(),
-        Command::Study(command) => async move { command.run().await }.boxed_local(),
-        Command::Import(command) => async move { command.run().await }.boxed_local(),
-        Command::Forward(command) => async move { command.run().await }.boxed_local(),
-        Command::Community(command) => async move { command.run().await }.boxed_local(),
+        Command::Study(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Import(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Forward(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Community(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Completions(command) => async move { command.run() }.boxed_local(),
     }
 }

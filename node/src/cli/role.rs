@@ -13,7 +13,7 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use config::identity::{self, key_x};
 use gridseal_client::key_file::KEY_MAGIC;
-use gridseal_client::{ApiRequest, ApiResponse, Client};
+use gridseal_client::{ApiRequest, ApiResponse, Client, Connector};
 use ledger::{Role, Scope};
 use proofs::table;
 use protocol::Call as _;
@@ -137,19 +137,19 @@ fn prefer_admin_key(connection: &mut Connection) {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let outcome = match self.verb {
-            Verb::Grant(change) => change.grant().await,
-            Verb::Revoke { change, accept } => change.revoke(&Accepted::from_iter(accept)).await,
-            Verb::List(list) => list.run().await,
+            Verb::Grant(change) => change.grant(connector).await,
+            Verb::Revoke { change, accept } => change.revoke(&Accepted::from_iter(accept), connector).await,
+            Verb::List(list) => list.run(connector).await,
         };
         outcome.map_err(text::printable_failure)
     }
 }
 
 impl Change {
-    async fn grant(mut self) -> Result<(), Failure> {
-        let client = self.prepare().await?;
+    async fn grant(mut self, connector: &Connector) -> Result<(), Failure> {
+        let client = self.prepare(connector).await?;
         for role in &self.roles {
             let request = ApiRequest::of(&access::Grant::new(&self.to, role, self.on.to_string()));
             let response = client.call(0, &request.with_key(random_key()?)).await?;
@@ -158,8 +158,8 @@ impl Change {
         Ok(())
     }
 
-    async fn revoke(mut self, accepted: &Accepted) -> Result<(), Failure> {
-        let client = self.prepare().await?;
+    async fn revoke(mut self, accepted: &Accepted, connector: &Connector) -> Result<(), Failure> {
+        let client = self.prepare(connector).await?;
         for role in &self.roles {
             let parameters = serde_json::json!(access::Revoke::new(&self.to, role, self.on.to_string()));
             if let Some(revocation) = Revocation::of_call(access::Revoke::NAME, &parameters) {
@@ -194,7 +194,7 @@ impl Change {
     }
 
     /// Replaces the name of a key's file by that key, and connects with the signer's.
-    async fn prepare(&mut self) -> Result<Client, Failure> {
+    async fn prepare(&mut self, connector: &Connector) -> Result<Client, Failure> {
         self.to = public_key(&self.to).map_err(|why| Failure::Usage(format!("{}: {why}", self.to)))?;
 
         prefer_admin_key(&mut self.connection);
@@ -203,7 +203,7 @@ impl Change {
                 "this needs a key to sign with: run it where data/admin.key is, or name a key with --key FILE".to_owned(),
             ));
         }
-        self.connection.connect(TIMEOUT).await
+        self.connection.connect(TIMEOUT, connector).await
     }
 
     /// Spells the scope out, because a forgotten slash turns a prefix into a single asset.
@@ -243,9 +243,9 @@ fn report(response: ApiResponse, effect: &str) -> Result<(), Failure> {
 }
 
 impl List {
-    async fn run(mut self) -> Result<(), Failure> {
+    async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         prefer_admin_key(&mut self.connection);
-        let client = self.connection.connect(TIMEOUT).await?;
+        let client = self.connection.connect(TIMEOUT, connector).await?;
         let rights = grants::all(&client).await?;
         if self.json {
             return client::print(&rights.grants, false);

@@ -8,6 +8,7 @@ use calls::leader;
 use calls::rules::{hint, known};
 use causes::Failure;
 use clap::{Args, Subcommand};
+use gridseal_client::Connector;
 use protocol::response::books::write;
 use terminal::{outln, text};
 
@@ -42,8 +43,8 @@ enum Action {
 }
 
 impl Rules {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        let client = self.options.client(TIMEOUT).await?;
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        let client = self.options.client(TIMEOUT, connector).await?;
         match self.action {
             Action::Show => {
                 let rules = leader::wait_briefly(&client).await?.status.rules;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use calls::{held, idempotency, refusals, sealing};
 use causes::Failure;
 use clap::Args;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::{ApiRequest, Client, Connector};
 use ledger::Role;
 use proofs::epoch_text;
 use protocol::request::balancing::DueForCaps;
@@ -67,15 +67,17 @@ impl Tally {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         refusals::needs(Role::Operator, Some(self.under.as_deref().unwrap_or("*")));
 
-        self.seal().await.map_err(text::printable_failure)
+        self.seal(connector).await.map_err(text::printable_failure)
     }
 
-    async fn seal(mut self) -> Result<(), Failure> {
-        self.period.resolve_last(&self.connection, TIMEOUT).await?;
-        let client = self.connection.connect(TIMEOUT).await?;
+    async fn seal(mut self, connector: &Connector) -> Result<(), Failure> {
+        self.period
+            .resolve_last(&self.connection, TIMEOUT, connector)
+            .await?;
+        let client = self.connection.connect(TIMEOUT, connector).await?;
         let epoch_ms = client.fetch(0, &cluster::Genesis::new()).await?.epoch_ms;
         let epochs = self.ended_epochs(&client, epoch_ms).await?;
         let due = without_up_to_date(&client, &epochs).await?;

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::address::{api_url, split_scheme};
 use crate::attempt::Reply;
-use crate::connector::Connector;
+use crate::connector::{Connector, PoolConnector};
 use crate::simulator::Simulator;
 use crate::{Error, environment};
 
@@ -48,7 +48,7 @@ impl<T: Into<String>> From<T> for SendError {
 pub(crate) struct Endpoint {
     address: String,
     /// Resends a request only if a pooled connection closed before any of it was written.
-    pool: Client<Connector, Full<Bytes>>,
+    pool: Client<PoolConnector, Full<Bytes>>,
     /// The maximum size of a response, in bytes.
     pub(crate) limit: Option<usize>,
     /// The time at which the node was found unresponsive; `None` if it has responded since.
@@ -61,8 +61,8 @@ pub(crate) struct Endpoint {
 }
 
 impl Endpoint {
-    pub(crate) fn new(address: String) -> Self {
-        let pool = Client::builder(TokioExecutor::new()).build(Connector);
+    pub(crate) fn new(address: String, connector: &Connector) -> Self {
+        let pool = Client::builder(TokioExecutor::new()).build(PoolConnector(connector.clone()));
         Self {
             address,
             pool,

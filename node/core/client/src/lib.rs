@@ -53,9 +53,11 @@
 //! request. A write may then be *pending*, waiting for others' signatures: [`ApiResponse::done`] treats that
 //! as an error, and [`ApiResponse::ok`] doesn't.
 //!
-//! An address `https://host:port` uses TLS 1.3 or 1.2, and trusts the system's certificates and those of
-//! [`trust_ca_file`]. Redirects, forward proxies and cookies are not supported. A client with a key or a
-//! token calls other hosts only at such addresses, unless the program calls [`accept_plain_text`].
+//! An address `https://host:port` uses TLS 1.3 or 1.2. Redirects, forward proxies and cookies are not
+//! supported. Each client has a [`Connector`], which says whose certificates it trusts besides the system's,
+//! and whether it sends a token to another host without HTTPS. [`Connector::client`] makes a client with a
+//! given one. [`Client::new`] takes the process's default, which [`trust_ca_file`] and [`accept_plain_text`]
+//! change for the clients that are made afterwards.
 //!
 //! In a program that the simulator started, a client takes its time, timeouts and nonces from the simulator,
 //! and sends one request at a time.
@@ -94,15 +96,12 @@ use std::time::Duration;
 
 use http_body_util::Full;
 
-pub use connector::trust_ca_file;
+pub use connector::{Connector, accept_plain_text, trust_ca_file};
 #[doc(hidden)]
-pub use connector::{Socket, connect, connect_tcp, set_listening_addresses, trust};
+pub use connector::{Socket, connect_tcp};
 #[doc(hidden)]
 pub use environment::{new_nonce, simulated_nodes};
 pub use error::Error;
-pub use plain_text::accept_plain_text;
-#[doc(hidden)]
-pub use plain_text::may_send_token;
 pub use request::ApiRequest;
 #[doc(hidden)]
 pub use response::reword_refusals;
@@ -129,6 +128,7 @@ const ATTEMPT: Duration = Duration::from_secs(15);
 #[derive(Debug)]
 pub struct Client {
     nodes: Vec<Endpoint>,
+    connector: Connector,
     /// The total time allowed for retries.
     call_timeout: Duration,
     bill_timeout: Duration,
@@ -145,17 +145,31 @@ impl std::fmt::Debug for Progress {
     }
 }
 
-impl Client {
-    /// A client of the nodes at `host:port` or `https://host:port`; `call_timeout` bounds all attempts of a
-    /// call together.
-    pub fn new(nodes: impl IntoIterator<Item = String>, call_timeout: Duration) -> Self {
-        Self {
-            nodes: nodes.into_iter().map(Endpoint::new).collect(),
+impl Connector {
+    /// Like [`Client::new`], with this connector.
+    pub fn client(&self, nodes: impl IntoIterator<Item = String>, call_timeout: Duration) -> Client {
+        Client {
+            nodes: nodes.into_iter().map(|node| Endpoint::new(node, self)).collect(),
+            connector: self.clone(),
             call_timeout,
             bill_timeout: long_read::DEFAULT_TIMEOUT,
             progress: None,
             credentials: Credentials::None,
         }
+    }
+}
+
+impl Client {
+    /// A client of the nodes at `host:port` or `https://host:port`; `call_timeout` bounds all attempts of a
+    /// call together. It has the process's default [`Connector`].
+    pub fn new(nodes: impl IntoIterator<Item = String>, call_timeout: Duration) -> Self {
+        connector::process_default().client(nodes, call_timeout)
+    }
+
+    /// Its connector, with which other clients reach the same cluster.
+    #[must_use]
+    pub fn connector(&self) -> &Connector {
+        &self.connector
     }
 
     /// Sets how long a call waits for a node that is working on a bill or its diagnosis. The default is ten
@@ -285,10 +299,14 @@ impl Client {
     ) -> Attempt {
         let endpoint = &self.nodes[node % self.nodes.len()];
         let has_credentials = token.is_some() || !matches!(self.credentials, Credentials::None);
-        if has_credentials && !may_send_token(endpoint.address()) {
+        if has_credentials && !self.connector.may_send_token(endpoint.address()) {
             let why = plain_text::refusal(endpoint.address());
             // Another party's node may lack HTTPS, which is no reason to do without the others.
-            if self.nodes.iter().any(|other| may_send_token(other.address())) {
+            if self
+                .nodes
+                .iter()
+                .any(|other| self.connector.may_send_token(other.address()))
+            {
                 return Ok(Err(why));
             }
             return Err(Error::Impossible(why));

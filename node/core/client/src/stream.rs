@@ -18,7 +18,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadHalf, Wr
 use tokio::sync::{mpsc, oneshot};
 
 use crate::address::split_scheme;
-use crate::connector;
+use crate::connector::{Connector, process_default};
 
 /// The capacity of the send queue; callers wait when it is full.
 const QUEUE: usize = 4_096;
@@ -41,12 +41,21 @@ type ResponseSender = oneshot::Sender<StreamResponse>;
 type Open = Arc<Mutex<Option<BTreeMap<u64, ResponseSender>>>>;
 
 impl StreamClient {
-    /// Connects to a node's API at `host:port` or `https://host:port`.
+    /// Connects to a node's API at `host:port` or `https://host:port`, with the process's default
+    /// [`Connector`].
     ///
     /// # Errors
     /// A network error occurred, or the node responded without opening a stream.
     pub async fn connect(addr: &str) -> io::Result<StreamClient> {
-        StreamClient::over(connector::connect(addr).await?, split_scheme(addr).1).await
+        StreamClient::connect_with(&process_default(), addr).await
+    }
+
+    /// Like [`StreamClient::connect`], with this connector.
+    ///
+    /// # Errors
+    /// As [`StreamClient::connect`].
+    pub async fn connect_with(connector: &Connector, addr: &str) -> io::Result<StreamClient> {
+        StreamClient::over(connector.connect(addr).await?, split_scheme(addr).1).await
     }
 
     /// Opens a stream over a connection to a node's API. `host` is the node's host name.

@@ -2,6 +2,7 @@
 
 use causes::Failure;
 use clap::Args;
+use gridseal_client::Connector;
 use serde_json::json;
 use server::audit::replay::Report;
 use terminal::outln;
@@ -26,7 +27,7 @@ pub(super) struct Audit {
 }
 
 impl Audit {
-    pub(super) async fn run(mut self) -> Result<(), Failure> {
+    pub(super) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         // The files come first, because a cluster that doesn't keep its log has them too.
         let intact_files = self.source.check_files().await?;
         if let Some(count @ 1..) = intact_files
@@ -36,7 +37,7 @@ impl Audit {
         }
 
         let mut run = self.source.open()?;
-        let claimed = self.source.read(&mut run, &mut |_| Ok(())).await?;
+        let claimed = self.source.read(&mut run, &mut |_| Ok(()), connector).await?;
 
         let billing_runs = run.replay.billing_runs();
         let clearings = run.replay.clearings();

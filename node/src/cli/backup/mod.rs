@@ -9,12 +9,14 @@ use admin::backup::copy;
 use admin::backup::host_files::HostFiles;
 use admin::backup::repair::Repairer;
 use admin::backup::staging::{self, Staging};
+use admin::cluster_file::Found;
 use admin::dial_out::Unelectable;
 use admin::disk_source::{self, Manifest};
 use admin::local_nodes;
 use causes::{Command, Failure, at};
 use clap::Args;
 use config::identity;
+use gridseal_client::Connector;
 use ledger::NodeId;
 use serde_json::json;
 use server::base::seams::{Clock as _, SystemClock};
@@ -50,13 +52,17 @@ pub(super) struct Backup {
 }
 
 impl Backup {
-    pub(super) async fn run(mut self) -> Result<(), Failure> {
+    pub(super) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         cluster_paths::follow_up(&mut self.place);
-        let (cluster, file) = cluster_paths::of(&self.place)?;
+        let Found {
+            cluster,
+            file,
+            connector,
+        } = cluster_paths::of(&self.place, connector)?;
         let genesis = identity::load_genesis(&self.place.data)?;
         let lineage = identity::load_lineage(&self.place.data, &genesis)?;
         staging::check_target(&self.to)?;
-        let running = local_nodes::running(&cluster, &genesis).await?;
+        let running = local_nodes::running(&cluster, &genesis, &connector).await?;
         let (node, disk) = choose(
             &self.place.data,
             self.id,
@@ -64,7 +70,15 @@ impl Backup {
             recovery::group_id(&genesis, &lineage),
         )
         .await?;
-        let goal = Acknowledged::find(&cluster, &self.place.data, &genesis, &lineage, &running).await;
+        let goal = Acknowledged::find(
+            &cluster,
+            &self.place.data,
+            &genesis,
+            &lineage,
+            &running,
+            &connector,
+        )
+        .await;
         if let Err(why) = &goal {
             self.accept_stale(&format!("{why}, so node {node} may lack acknowledged writes"))?;
         }
@@ -85,6 +99,7 @@ impl Backup {
             data: &self.place.data,
             api: cluster.node(node).map(|member| member.api.as_str()),
             status: running.get(&node),
+            connector: &connector,
         };
         let image = copy::up_to(&disk, &staging.path, goal, &repairer).await?;
         let missing = goal.and_then(|goal| goal.missing_from(&image));

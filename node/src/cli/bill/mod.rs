@@ -14,7 +14,7 @@ use books::bills::{self, NewBill, SaveOptions, Sent, SentError};
 use calls::bill::{Fetched, fetch};
 use calls::refusals;
 use clap::Args;
-use gridseal_client::Client;
+use gridseal_client::{Client, Connector};
 use jiff::tz::TimeZone;
 use ledger::Role;
 use proofs::bill::{Bill, Cause, Format, Invalid, Period, Proof, Since, Unconfirmed};
@@ -114,16 +114,16 @@ pub(super) struct Command {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         refusals::needs(Role::Reader, Some(&self.asset));
 
-        self.make().await.map_err(text::printable_failure)
+        self.make(connector).await.map_err(text::printable_failure)
     }
 
-    async fn make(mut self) -> Result<(), Failure> {
+    async fn make(mut self, connector: &Connector) -> Result<(), Failure> {
         self.period.check_zone_fits_proof()?;
         let source = sent::source(self.since.as_deref(), self.out.as_deref())?;
-        let client = self.connection.connect(TIMEOUT).await?;
+        let client = self.connection.connect(TIMEOUT, connector).await?;
         let client = client.with_bill_timeout(Duration::from_secs(self.timeout.into()));
 
         let mut sent = None;
@@ -134,7 +134,9 @@ impl Command {
                 Err(error) => return self.repeat(&client, error).await,
             }
         }
-        self.period.resolve_last(&self.connection, TIMEOUT).await?;
+        self.period
+            .resolve_last(&self.connection, TIMEOUT, client.connector())
+            .await?;
 
         let (mut proof, bill, reports) = match &sent {
             Some((sent, epoch_ms)) => self.following(&client, sent, *epoch_ms).await?,
@@ -180,7 +182,9 @@ impl Command {
         if let Ok(zone) = TimeZone::get(&saved.period.zone) {
             self.period.default_to_zone(zone);
         }
-        self.period.resolve_last(&self.connection, TIMEOUT).await?;
+        self.period
+            .resolve_last(&self.connection, TIMEOUT, client.connector())
+            .await?;
         if self.draft || self.period.period(saved.genesis.epoch_ms)? != saved.period {
             return Err(wording::among_sent(error));
         }

@@ -13,7 +13,7 @@ use calls::{idempotency, refusals, seal_right, sealing};
 use causes::Failure;
 use clap::{ArgGroup, Args};
 use formatting::quantity;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::{ApiRequest, Client, Connector};
 use import::Window;
 use import::single_value::{Plan, Value};
 use ledger::Role;
@@ -97,11 +97,11 @@ impl Stage {
 }
 
 impl Book {
-    pub(in crate::cli) async fn run(self) -> Result<(), Failure> {
+    pub(in crate::cli) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         refusals::needs(Role::Metering, Some(&self.meter));
 
         let mut stage = Stage::Reading;
-        let outcome = match self.connection.connect(TIMEOUT).await {
+        let outcome = match self.connection.connect(TIMEOUT, connector).await {
             Ok(client) => noting_missing_leader(&client, self.book(&client, &mut stage)).await,
             Err(failure) => Err(failure),
         };

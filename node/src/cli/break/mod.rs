@@ -7,12 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use admin::reachability;
+use admin::reachability::{self, Nodes};
 use calls::leader;
 use calls::poll::Poll;
 use causes::{Command, Failure, printed};
 use clap::Args;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::{ApiRequest, Client, Connector};
 use protocol::request;
 use protocol::response::node::certificate::named;
 use serde_json::json;
@@ -83,19 +83,19 @@ fn target(text: &str) -> Result<Target, &'static str> {
 }
 
 impl Break {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         self.refuse_ids_as_addresses()?;
         self.check_node_count()?;
-        let addresses = client::addresses(&self.node, self.cluster.as_deref())?;
-        reachability::check_listening(&addresses).await?;
-        let client = Client::new(addresses, TIMEOUT);
+        let nodes = client::addresses(&self.node, self.cluster.as_deref(), connector)?;
+        reachability::check_listening(&nodes).await?;
+        let client = nodes.client(TIMEOUT);
         let mut faults = send(&client, &ApiRequest::get(PATH)).await?;
 
         // The nodes may know more of each other than this command's cluster file does.
         let survey = client.fetch(0, &request::cluster::Nodes::new()).await?;
         let listed = survey.nodes.into_iter().filter(|node| !node.api.is_empty());
         let apis = BTreeMap::from_iter(listed.map(|node| (node.node, node.api)));
-        let all = Client::new(apis.values().cloned(), TIMEOUT);
+        let all = nodes.connector.client(apis.values().cloned(), TIMEOUT);
         let ids = Vec::from_iter(apis.into_keys());
 
         let injections = self.injections(&self.resolve(&client).await?, &ids, &faults)?;
@@ -315,9 +315,13 @@ async fn await_restart(client: &Client, position: usize, node: u64) -> Result<()
 /// A node closes its API first, and goes on voting and signing while it hands over. Only `up` knows when it
 /// has exited, and tells through the other nodes. The API still counts, because no other node may run.
 async fn await_stop(client: &Client, position: usize, node: u64) -> Result<(), Failure> {
-    let addresses = [client.address(position).to_owned()];
+    let nodes = Nodes {
+        addresses: vec![client.address(position).to_owned()],
+        connector: client.connector().clone(),
+        has_production_file: false,
+    };
     let poll = Poll::new(POLL_INTERVAL, RESTART);
-    while reachability::check_listening(&addresses).await.is_ok() || is_stopping(client, node).await {
+    while reachability::check_listening(&nodes).await.is_ok() || is_stopping(client, node).await {
         if !poll.again().await {
             return Err(Failure::Unavailable(format!(
                 "node {node} hasn't stopped within {} s; see the terminal of `{up}`",

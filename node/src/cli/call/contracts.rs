@@ -70,7 +70,11 @@ pub(super) async fn notes(client: &Client, request: &ApiRequest, answer: &ApiRes
     ]
     .contains(&action);
     if creates && answer.is_ok() && client.signer().is_some() {
-        notes.extend(ends_on_boundary(request, answer).await.map(|note| note.printed()));
+        notes.extend(
+            ends_on_boundary(client, request, answer)
+                .await
+                .map(|note| note.printed()),
+        );
     }
     if notes.len() > MAX_NOTES {
         let more = notes.drain(MAX_NOTES..).count();
@@ -79,10 +83,10 @@ pub(super) async fn notes(client: &Client, request: &ApiRequest, answer: &ApiRes
     notes.iter().map(|note| format!("note: {note}")).collect()
 }
 
-async fn ends_on_boundary(request: &ApiRequest, answer: &ApiResponse) -> Option<Message> {
+async fn ends_on_boundary(client: &Client, request: &ApiRequest, answer: &ApiResponse) -> Option<Message> {
     let items = items(request.body.as_deref()?);
     items.iter().find(|item| item["valid_until"].is_string())?;
-    let epoch_ms = fetch_clock(answer).await?.epoch_ms.cast_signed();
+    let epoch_ms = fetch_clock(client, answer).await?.epoch_ms.cast_signed();
     items.iter().enumerate().find_map(|(position, item)| {
         let ids = [
             &answer.body["contractId"],

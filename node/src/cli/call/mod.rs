@@ -18,7 +18,7 @@ use calls::epoch_clock::EpochClock;
 use calls::idempotency::random_key;
 use calls::wait_notice::with_notices;
 use clap::Args;
-use gridseal_client::{ApiRequest, ApiResponse, Client};
+use gridseal_client::{ApiRequest, ApiResponse, Connector};
 use hyper::body::Bytes;
 use parameters::{local_times, numbers, units};
 use protocol::request;
@@ -100,7 +100,7 @@ pub(super) struct Call {
 }
 
 impl Call {
-    pub(super) async fn run(mut self) -> Result<(), Failure> {
+    pub(super) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         if self.describe
             && let Some(action) = &self.action
         {
@@ -117,7 +117,7 @@ impl Call {
             ));
             return Ok(());
         }
-        let nodes = addresses(&self.node, self.cluster.as_deref())?;
+        let nodes = addresses(&self.node, self.cluster.as_deref(), connector)?;
         let call_timeout = Duration::from_secs(self.patience.unwrap_or(DEFAULT_TIMEOUT_S));
         let Some(action) = self.action else {
             return pipe::serve(&self.credentials.client(nodes, call_timeout)?).await;
@@ -131,7 +131,7 @@ impl Call {
             if self.patience.is_none() {
                 check_listening(&nodes).await?;
             }
-            clock = Some(EpochClock::fetch(&Client::new(nodes.clone(), call_timeout)).await?);
+            clock = Some(EpochClock::fetch(&nodes.client(call_timeout)).await?);
         }
         let no_file = self
             .credentials
@@ -192,7 +192,7 @@ impl Call {
         let answer = client.call(0, &ask).await?;
         print(&answer.body, self.json)?;
         let mut extra_notes = if answer.is_ok() { warnings } else { Vec::new() };
-        extra_notes.extend(write_notes::of(&ask, &answer, clock).await);
+        extra_notes.extend(write_notes::of(&client, &ask, &answer, clock).await);
         extra_notes.extend(contracts::notes(&client, &ask, &answer).await);
         extra_notes.extend(labels::note(&client, &ask, &answer).await);
         notes(&ask.action, &answer)

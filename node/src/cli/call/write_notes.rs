@@ -17,7 +17,12 @@ use tokio::time::timeout;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// `clock` is given if it is known already.
-pub(super) async fn of(sent: &ApiRequest, answer: &ApiResponse, clock: Option<EpochClock>) -> Vec<String> {
+pub(super) async fn of(
+    client: &Client,
+    sent: &ApiRequest,
+    answer: &ApiResponse,
+    clock: Option<EpochClock>,
+) -> Vec<String> {
     let spec = request::find(&sent.action).filter(|spec| spec.access == Access::Write);
     let Some(spec) = spec.filter(|_| answer.is_ok()) else {
         return Vec::new();
@@ -26,14 +31,14 @@ pub(super) async fn of(sent: &ApiRequest, answer: &ApiResponse, clock: Option<Ep
     let mut notes = Vec::new();
     if let Some(latest) = numbers::latest_epoch(spec, &items) {
         let clock = match clock {
-            None if may_be_ahead(latest.0) => fetch_clock(answer).await,
+            None if may_be_ahead(latest.0) => fetch_clock(client, answer).await,
             known => known,
         };
         notes.extend(clock.and_then(|clock| numbers::years_ahead(latest, clock)));
     }
     let has_no_start = spec.name == "contract.add" && items.iter().all(|item| item["valid_from"].is_null());
     if has_no_start && answer.pending().is_none() {
-        notes.extend(uncovered_epochs(answer).await);
+        notes.extend(uncovered_epochs(client, answer).await);
     }
     notes
 }
@@ -58,19 +63,21 @@ fn may_be_ahead(epoch: u64) -> bool {
 
 /// Asks the node that has just answered. It costs little time if that fails, and a simulated program sends no
 /// request for it.
-pub(super) async fn fetch_clock(answer: &ApiResponse) -> Option<EpochClock> {
+pub(super) async fn fetch_clock(client: &Client, answer: &ApiResponse) -> Option<EpochClock> {
     if simulated_nodes().is_some() {
         return None;
     }
-    let client = Client::new([answer.node.clone()], TIMEOUT);
+    let client = client.connector().client([answer.node.clone()], TIMEOUT);
     timeout(TIMEOUT, EpochClock::fetch(&client)).await.ok()?.ok()
 }
 
-async fn uncovered_epochs(answer: &ApiResponse) -> Option<String> {
+async fn uncovered_epochs(client: &Client, answer: &ApiResponse) -> Option<String> {
     let first = answer.decode::<Written>().ok()?.valid_from?;
     let before = first.checked_sub(1)?;
 
-    let epoch_ms = fetch_clock(answer).await.map_or(0, |clock| clock.epoch_ms);
+    let epoch_ms = fetch_clock(client, answer)
+        .await
+        .map_or(0, |clock| clock.epoch_ms);
     let from = epoch_text::start(before, epoch_ms);
     let until = epoch_text::last_moment(before, epoch_ms);
     Some(format!(

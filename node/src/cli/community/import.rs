@@ -12,6 +12,7 @@ use booking::survey::{self, Survey};
 use calls::seal_right::{self, Sealer};
 use causes::Failure;
 use clap::Args;
+use gridseal_client::Connector;
 use import::{Files, tidy};
 use ledger::Role;
 use meters::{Clock, Layout};
@@ -44,7 +45,7 @@ pub(super) struct Command {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let is_toml = |path: &Path| {
             path.extension()
                 .is_some_and(|end| end.eq_ignore_ascii_case("toml"))
@@ -59,7 +60,7 @@ impl Command {
                 path.display()
             )));
         }
-        let session = self.target.open(file, Role::Metering).await?;
+        let session = self.target.open(file, Role::Metering, connector).await?;
         let community = Community {
             operation: &session.operation,
             file,

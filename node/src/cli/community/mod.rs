@@ -8,6 +8,7 @@ mod target;
 
 use causes::Failure;
 use clap::{Args, Subcommand};
+use gridseal_client::Connector;
 use terminal::text;
 
 /// Operate the community of a study's file: enter it in a cluster, import its meter values, and bill it.
@@ -26,12 +27,12 @@ enum Command {
 }
 
 impl Community {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let result = match self.command {
-            Command::Plan(command) => command.run().await,
-            Command::Apply(command) => command.run().await,
-            Command::Import(command) => command.run().await,
-            Command::Bill(command) => command.run().await,
+            Command::Plan(command) => command.run(connector).await,
+            Command::Apply(command) => command.run(connector).await,
+            Command::Import(command) => command.run(connector).await,
+            Command::Bill(command) => command.run(connector).await,
         };
         result.map_err(text::printable_failure)
     }

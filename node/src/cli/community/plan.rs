@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use causes::Failure;
 use clap::Args;
+use gridseal_client::Connector;
 use ledger::Role;
 use operation::directions;
 use operation::plan::{Comparison, command};
@@ -24,8 +25,8 @@ pub(super) struct Command {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = self.target.open(&self.file, Role::Operator).await?;
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        let session = self.target.open(&self.file, Role::Operator, connector).await?;
         let comparison = Comparison::of(&session, &session.operation.series()?).await?;
         comparison.keep_default_meters(&session)?;
         comparison.print(&session);

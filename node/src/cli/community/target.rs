@@ -6,6 +6,7 @@ use std::time::Duration;
 use calls::{refusals, rules, totals};
 use causes::Failure;
 use clap::Args;
+use gridseal_client::Connector;
 use ledger::Role;
 use operation::session::{Session, ids};
 use protocol::request::cluster;
@@ -27,7 +28,12 @@ pub(in crate::cli) struct Target {
 
 impl Target {
     /// `role` is the one that the command needs in the community.
-    pub(super) async fn open(&self, file: &Path, role: Role) -> Result<Session, Failure> {
+    pub(super) async fn open(
+        &self,
+        file: &Path,
+        role: Role,
+        connector: &Connector,
+    ) -> Result<Session, Failure> {
         let operation = Operation::read(file, self.variant.as_deref())?;
         let ids = ids(&operation)?;
         let scope = match role {
@@ -36,7 +42,7 @@ impl Target {
         };
         refusals::needs(role, Some(&scope));
 
-        let client = self.connection.connect(TIMEOUT).await?;
+        let client = self.connection.connect(TIMEOUT, connector).await?;
         totals::check_quarter_hours(&client).await?;
         let status = client.fetch(0, &cluster::Status::new()).await?;
         let in_force = status.rules_in_force();

@@ -14,7 +14,7 @@ use booking::survey::{self, Survey};
 use calls::{refusals, seal_right, zone};
 use causes::Failure;
 use clap::Args;
-use gridseal_client::Client;
+use gridseal_client::{Client, Connector};
 use import::Files;
 use ledger::Role;
 use terminal::{outln, text, thousands};
@@ -70,19 +70,19 @@ pub(super) struct Import {
 }
 
 impl Import {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         refusals::needs(Role::Metering, self.undo.clear.as_deref());
 
-        self.import().await.map_err(text::printable_failure)
+        self.import(connector).await.map_err(text::printable_failure)
     }
 
-    async fn connect(&self) -> Result<Client, Failure> {
-        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+    async fn connect(&self, connector: &Connector) -> Result<Client, Failure> {
+        let nodes = client::addresses(&self.node, self.cluster.as_deref(), connector)?;
         meter_client::connect(nodes, &self.credentials).await
     }
 
-    async fn clear(&self, meter: &str) -> Result<(), Failure> {
-        let client = self.connect().await?;
+    async fn clear(&self, meter: &str, connector: &Connector) -> Result<(), Failure> {
+        let client = self.connect(connector).await?;
         let zone = match &self.settings.layout.time_zone {
             Some(name) => zone::parse(name).map_err(|why| Failure::Usage(format!("--zone: {why}")))?,
             None => zone::of_cluster(&client).await?,
@@ -97,9 +97,9 @@ impl Import {
         request.run(&client).await
     }
 
-    async fn import(self) -> Result<(), Failure> {
+    async fn import(self, connector: &Connector) -> Result<(), Failure> {
         if let Some(meter) = &self.undo.clear {
-            return self.clear(meter).await;
+            return self.clear(meter, connector).await;
         }
         if let Some(target) = &self.save_layout {
             return save_layout::run(&self.files, self.settings.layout.options()?, target);
@@ -152,7 +152,7 @@ impl Import {
             return dry_run::run(&sources, &counts, consent, preview, review.zone(), self.json);
         }
 
-        let client = self.connect().await?;
+        let client = self.connect(connector).await?;
         let seal = self.seal && seal_right::check(&client).await?;
         lookup::note_new_meters(&client, review.meters()).await?;
         let booking = Booking {

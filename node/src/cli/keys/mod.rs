@@ -15,7 +15,7 @@ use clap::{Args, Subcommand};
 use config::Tls;
 use config::identity::{self, key_x, os_entropy};
 use ed25519_dalek::SigningKey;
-use gridseal_client::Client;
+use gridseal_client::Connector;
 use ledger::PublicKey;
 use ledger::crypto::jws::thumbprint;
 use proofs::jwks::{self, jwk};
@@ -182,7 +182,7 @@ impl Keys {
         }
     }
 
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         if let Action::Show(Show { data, .. })
         | Action::New(NewKey { file: None, data, .. })
         | Action::Renew(New { data, .. }) = &self.action
@@ -191,7 +191,7 @@ impl Keys {
         }
         match self.action {
             Action::Init(init) => {
-                let (cluster, file) = cluster_paths::of(&init.place)?;
+                let cluster_file::Found { cluster, file, .. } = cluster_paths::of(&init.place, connector)?;
                 let tls = file.as_deref().map_or(Ok(Tls::default()), Tls::read)?;
                 let peers = tls.peers.and_then(|mode| plain_text::of_peers(&cluster, mode));
                 cluster_file::openness::check(&cluster, Vec::from_iter(peers), "nothing was written")?;
@@ -234,9 +234,9 @@ impl Keys {
                 outln!("cluster {} in {}", genesis.cluster(), data.display());
                 Ok(())
             }
-            Action::Certificates(certificates) => certificates.run().await,
+            Action::Certificates(certificates) => certificates.run(connector).await,
             Action::Show(show) => show.run(),
-            Action::Voters(voters) => voters.run().await,
+            Action::Voters(voters) => voters.run(connector).await,
             Action::Card(card) => card.run(),
             Action::Genesis(genesis) => genesis.run(),
             Action::New(new) => new.run(),
@@ -246,16 +246,16 @@ impl Keys {
 }
 
 impl Voters {
-    async fn run(self) -> Result<(), Failure> {
+    async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let mut request = request::cluster::Voters::new();
         if let Some(file) = &self.proof {
             let proof = seals::parse(&InputLimit::DEFAULT.read(file, 0)?)?;
             let signed = proof.chain.last().unwrap_or(&proof.header);
             request.block = Some(signed.index);
         }
-        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+        let nodes = client::addresses(&self.node, self.cluster.as_deref(), connector)?;
         reachability::check_listening(&nodes).await?;
-        let keys = Client::new(nodes, TIMEOUT).fetch(0, &request).await?;
+        let keys = nodes.client(TIMEOUT).fetch(0, &request).await?;
         client::print(&keys, false)?;
         errln!("A verifier must get this list from a trusted source, not from the sender of the proof.");
         Ok(())

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use causes::Failure;
 use clap::Args;
-use gridseal_client::Client;
+use gridseal_client::{Client, Connector};
 use history::lines::Narrator;
 use history::reader::{Reader, Step};
 use history::wording::Calendar;
@@ -53,11 +53,11 @@ pub(super) struct Command {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        self.show().await.map_err(text::printable_failure)
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        self.show(connector).await.map_err(text::printable_failure)
     }
 
-    async fn show(mut self) -> Result<(), Failure> {
+    async fn show(mut self, connector: &Connector) -> Result<(), Failure> {
         let mut reader = self.source.open()?;
         // The log may come from a disk, so no node is asked.
         if self.zone.given().is_none()
@@ -80,7 +80,7 @@ impl Command {
         };
         let mut outage = Outage::default();
         let claimed = loop {
-            match self.source.read(&mut reader, &mut keep).await {
+            match self.source.read(&mut reader, &mut keep, connector).await {
                 Err(Failure::Unavailable(why)) if self.follow => outage.report(&why),
                 result => break result?,
             }
@@ -96,7 +96,7 @@ impl Command {
         note_withheld(&reader);
 
         if self.follow {
-            follow(&self.source.connect().await?, reader, narrator, printer).await?;
+            follow(&self.source.connect(connector).await?, reader, narrator, printer).await?;
         }
         Ok(())
     }

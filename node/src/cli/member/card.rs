@@ -15,7 +15,7 @@ use calls::leader;
 use causes::{Command, Failure, at, printed};
 use config::identity::card::{Card, SignedCard};
 use config::identity::{self, key_x};
-use gridseal_client::Client;
+use gridseal_client::{Client, Connector};
 use ledger::{Action, Genesis, NodeId};
 use protocol::response::node::status::Status;
 use serde_json::json;
@@ -42,8 +42,9 @@ pub(super) async fn add(
     path: &Path,
     id: NodeId,
     allow_older: bool,
+    connector: &Connector,
 ) -> Result<(), Failure> {
-    let nodes = options.nodes()?;
+    let nodes = options.nodes(connector)?;
     let signed = cards::read(path)?;
     let genesis = identity::load_genesis(&options.data())?;
     if !genesis.is_joint() {
@@ -82,9 +83,9 @@ pub(super) async fn add(
     }
 }
 
-async fn ask_leader(nodes: Vec<String>, timeout: Duration) -> Result<(Client, Status), Failure> {
+async fn ask_leader(nodes: reachability::Nodes, timeout: Duration) -> Result<(Client, Status), Failure> {
     reachability::check_listening(&nodes).await?;
-    let client = Client::new(nodes, TIMEOUT);
+    let client = nodes.client(TIMEOUT);
     let view = leader::require_within(&client, timeout).await?;
     Ok((client, view.status))
 }

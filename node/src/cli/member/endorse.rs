@@ -13,7 +13,7 @@ use crate::cli::support::admin_options::AdminOptions;
 use crate::cli::support::client;
 
 pub(super) async fn run(client: &Client, options: &AdminOptions) -> Result<(), Failure> {
-    let node_count = options.node_count()?;
+    let node_count = options.node_count(client.connector())?;
     let Unlinked { voters: sets, admins } = unlinked(client, node_count).await?;
     for voters in &sets {
         let voters = voters.clone();

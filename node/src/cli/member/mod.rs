@@ -20,7 +20,7 @@ use causes::Failure;
 use clap::{Args, Subcommand};
 use config::identity::{self, parse_key_x};
 use config::{Cluster, check_address};
-use gridseal_client::Client;
+use gridseal_client::{Client, Connector};
 use proofs::table;
 use serde_json::json;
 use server::runtime::admin_command::AdminTask;
@@ -148,7 +148,7 @@ impl Member {
         }
     }
 
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         if let Action::Add {
             id,
             card: Some(path),
@@ -156,9 +156,9 @@ impl Member {
             ..
         } = &self.action
         {
-            return card::add(&self.options, path, *id, *allow_older).await;
+            return card::add(&self.options, path, *id, *allow_older, connector).await;
         }
-        let client = self.options.client(TIMEOUT).await?;
+        let client = self.options.client(TIMEOUT, connector).await?;
         let mut shortened = None;
         let (id, action, done) = match self.action {
             Action::List => return list(&client, self.options.json).await,

@@ -6,6 +6,7 @@ use admin::members::join::Joining;
 use admin::{cluster_file, member_files};
 use causes::Failure;
 use clap::Args;
+use gridseal_client::Connector;
 
 use crate::cli::ClusterPaths;
 
@@ -38,7 +39,7 @@ impl Join {
     }
 
     /// Does nothing without `--join`, or if the node has joined before.
-    pub(super) async fn run(&self, place: &ClusterPaths) -> Result<(), Failure> {
+    pub(super) async fn run(&self, place: &ClusterPaths, connector: &Connector) -> Result<(), Failure> {
         if self.cards.is_empty() {
             return Ok(());
         }
@@ -49,6 +50,7 @@ impl Join {
             ca: self.ca.as_deref(),
             data: &place.data,
             cluster_file: cluster_path(place),
+            connector,
         };
         joining.run().await
     }

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use admin::cluster_file::openness;
+use admin::cluster_file::{Found, openness};
 use admin::{cards, local_nodes, ownership};
 use causes::{Failure, printed};
 use clap::Args;
@@ -16,6 +16,7 @@ use config::identity::{
     node_key_path,
 };
 use config::{Cluster, HttpsFiles, Member};
+use gridseal_client::Connector;
 use host::fd_reserve::{ReservingNetwork, raise_descriptors};
 use host::file_monitor::{MemberMonitor, Watched};
 use host::host_monitor::HostMonitor;
@@ -116,15 +117,15 @@ impl Node {
         Err(Failure::Usage(format!("{}: {why}", data.display())))
     }
 
-    pub(super) async fn run(mut self) -> Result<(), Failure> {
-        self.join.run(&self.place).await?;
+    pub(super) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
+        self.join.run(&self.place, connector).await?;
         self.id = self.find_id()?;
         let log = LogQueue::start(std::io::stderr())
             .map_err(|error| Failure::Broken(format!("can't set up logging: {error}")))?;
         self.log(Arc::clone(&log))?;
         // Actors without an arbiter of their own share the node's thread.
         let ended = tokio::task::LocalSet::new()
-            .run_until(self.serve(Arc::clone(&log)))
+            .run_until(self.serve(Arc::clone(&log), connector))
             .await;
         log.drain(LAST_LINES);
         ended.inspect_err(|failure| exit_soon(failure.code()))
@@ -148,8 +149,8 @@ impl Node {
     }
 
     /// Starts the node, and runs it until it is told to stop or fails.
-    async fn serve(self, log: Arc<LogQueue>) -> Result<(), Failure> {
-        let settings = self.load_settings().await?;
+    async fn serve(self, log: Arc<LogQueue>, connector: &Connector) -> Result<(), Failure> {
+        let settings = self.load_settings(connector).await?;
         ownership::warn_if_root(&self.directory());
         if cfg!(debug_assertions) {
             tracing::info!("{}", terminal::output::UNOPTIMISED);
@@ -189,9 +190,13 @@ impl Node {
     }
 
     /// Reads and checks the cluster file, the keys and the certificates.
-    async fn load_settings(&self) -> Result<Settings, Failure> {
+    async fn load_settings(&self, connector: &Connector) -> Result<Settings, Failure> {
         let data = &self.place.data;
-        let (cluster, cluster_file) = cluster_paths::of(&self.place)?;
+        let Found {
+            cluster,
+            file: cluster_file,
+            connector,
+        } = cluster_paths::of(&self.place, connector)?;
         let file = cluster_file.as_deref();
         let member = self.find_member(&cluster)?.clone();
 
@@ -239,6 +244,7 @@ impl Node {
                 home,
                 encryption,
                 local_users: Some(Arc::new(Owners::of(data))),
+                connector,
                 ..NodeOptions::default()
             },
             member,
@@ -354,7 +360,11 @@ impl Node {
         let https = settings.options.encryption.https.clone();
         HostMonitor {
             directory: self.disk_directory(),
-            members: MemberMonitor::new(settings.cluster_file.clone(), &settings.config.cluster),
+            members: MemberMonitor::new(
+                settings.cluster_file.clone(),
+                &settings.config.cluster,
+                settings.options.connector.clone(),
+            ),
             generated: settings.generated_key.clone(),
             https: https.zip(settings.https_files.clone()),
             api: Some(settings.member.api.clone()),

@@ -6,6 +6,7 @@ use calls::ppas;
 use causes::{Command, Failure, printed};
 use clap::Args;
 use formatting::quantity;
+use gridseal_client::Connector;
 use ledger::model::contract::WHOLE_SHARE;
 use ppa::conflicts::{self, Effect};
 use ppa::limit::Limit;
@@ -70,12 +71,12 @@ pub(super) struct Add {
 }
 
 impl Add {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         if self.share.is_some() && self.sharing().is_none() {
             return Err(Failure::Usage("--share needs --delivery shared".to_owned()));
         }
 
-        let session = self.options.open().await?;
+        let session = self.options.open(connector).await?;
         let calendar = &session.calendar;
         let given = session.date()?;
         let end = self.to.as_deref().map(|to| calendar.read("to", to)).transpose()?;

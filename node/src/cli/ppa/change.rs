@@ -5,7 +5,7 @@ use std::slice;
 use causes::{Command, Failure, complete, printed};
 use clap::{ArgGroup, Args};
 use formatting::quantity;
-use gridseal_client::ApiResponse;
+use gridseal_client::{ApiResponse, Connector};
 use ppa::conflicts::{self, Effect};
 use ppa::limit::Limit;
 use ppa::session::Session;
@@ -50,8 +50,8 @@ pub(super) struct Change {
 }
 
 impl Change {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = self.options.open().await?;
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        let session = self.options.open(connector).await?;
         let ppa = session.existing(&self.id).await?;
         let calendar = &session.calendar;
         let lifetime = ppa.lifetime();

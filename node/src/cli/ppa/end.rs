@@ -4,6 +4,7 @@ use std::slice;
 
 use causes::{Command, Failure};
 use clap::Args;
+use gridseal_client::Connector;
 use ledger::model::contract::Change;
 use ppa::conflicts::{self, Effect};
 use ppa::waiting::{Kind, Request};
@@ -33,8 +34,8 @@ pub(super) struct End {
 }
 
 impl End {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = self.options.open().await?;
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        let session = self.options.open(connector).await?;
         let ppa = session.existing(&self.id).await?;
         let calendar = &session.calendar;
         if let Some(to) = &self.to {

@@ -6,7 +6,7 @@ use calls::epoch_clock::EpochClock;
 use calls::{ppas, refusals};
 use causes::{Command, Failure, printed};
 use clap::Args;
-use gridseal_client::Client;
+use gridseal_client::{Client, Connector};
 use ledger::Role;
 use ledger::model::contract::Change;
 use ppa::calendar::Calendar;
@@ -64,10 +64,10 @@ pub(super) struct List {
 }
 
 impl List {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         refusals::needs(Role::Reader, self.asset.as_deref());
 
-        let client = self.connection.connect(TIMEOUT).await?;
+        let client = self.connection.connect(TIMEOUT, connector).await?;
         let zone = self.zone.or_of_cluster(&client).await?;
         let calendar = Calendar::new(EpochClock::fetch(&client).await?, zone);
         let all = ppas::of(&client, self.asset.as_deref()).await?;

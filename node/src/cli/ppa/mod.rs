@@ -15,6 +15,7 @@ mod rivals;
 
 use causes::Failure;
 use clap::{Args, Subcommand};
+use gridseal_client::Connector;
 use terminal::text;
 
 /// Add, change, end, order and list PPAs: the contracts under which a seller delivers energy to a buyer.
@@ -48,13 +49,13 @@ enum Verb {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let result = match self.verb {
-            Verb::Add(command) => command.run().await,
-            Verb::Change(command) => command.run().await,
-            Verb::End(command) => command.run().await,
-            Verb::Order(command) => command.run().await,
-            Verb::List(command) => command.run().await,
+            Verb::Add(command) => command.run(connector).await,
+            Verb::Change(command) => command.run(connector).await,
+            Verb::End(command) => command.run(connector).await,
+            Verb::Order(command) => command.run(connector).await,
+            Verb::List(command) => command.run(connector).await,
         };
         result.map_err(text::printable_failure)
     }

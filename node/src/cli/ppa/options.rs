@@ -5,6 +5,7 @@ use std::time::Duration;
 use calls::refusals;
 use causes::Failure;
 use clap::Args;
+use gridseal_client::Connector;
 use ledger::Role;
 use ppa::session::Session;
 
@@ -32,9 +33,9 @@ pub(in crate::cli) struct Options {
 }
 
 impl Options {
-    pub(super) async fn open(&self) -> Result<Session<'_>, Failure> {
+    pub(super) async fn open(&self, connector: &Connector) -> Result<Session<'_>, Failure> {
         refusals::needs(Role::Operator, None);
-        let client = self.connection.connect(TIMEOUT).await?;
+        let client = self.connection.connect(TIMEOUT, connector).await?;
         let zone = self.zone.or_of_cluster(&client).await?;
         Session::open(client, zone, self.from.as_deref(), self.force).await
     }

@@ -3,6 +3,7 @@
 use calls::ppas;
 use causes::{Command, Failure, printed};
 use clap::Args;
+use gridseal_client::Connector;
 use ppa::booked::Booked;
 use ppa::conflicts::{self, Effect};
 use ppa::merit_order::{changed_rank, is_set, is_set_from, later_orders, ranked, span, split_pool};
@@ -37,8 +38,8 @@ pub(super) struct Order {
 }
 
 impl Order {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = self.options.open().await?;
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        let session = self.options.open(connector).await?;
         let calendar = &session.calendar;
         let given = session.date()?;
         let seller = quoted(&self.seller);

@@ -26,6 +26,7 @@ use clap::Args;
 use config::Cluster;
 use config::identity::{self, os_entropy};
 use ed25519_dalek::SigningKey;
+use gridseal_client::Connector;
 use ledger::log::generation::{Lineage, Member, Recovery};
 use ledger::{Digest, Genesis, NodeId, PublicKey};
 use raft::FileDisk;
@@ -93,12 +94,14 @@ pub(super) struct Recover {
 }
 
 impl Recover {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let data = &self.place.data;
         let from = self.from.as_deref().unwrap_or(data);
         let file = cluster_paths::path_of(&self.place).unwrap_or_else(|| cluster_file::HERE.into());
         cluster_check::has_certificates(file, from)?;
-        let (cluster, _) = cluster_paths::of(&self.place)?;
+        let cluster_file::Found {
+            cluster, connector, ..
+        } = cluster_paths::of(&self.place, connector)?;
         let genesis_file = [data, from]
             .map(identity::genesis_path)
             .into_iter()
@@ -108,7 +111,7 @@ impl Recover {
         })?;
         let genesis = identity::read_genesis(&genesis_file)?;
         if let Some(path) = &self.sign {
-            return self.add_signature(path, &cluster, &genesis).await;
+            return self.add_signature(path, &cluster, &genesis, &connector).await;
         }
         let signed = self
             .signed
@@ -127,7 +130,7 @@ impl Recover {
 
         let admin = self.admin_key()?;
         let other_nodes = cluster_check::against_files(&cluster, from, &genesis)?;
-        let survey = Survey::take(&self, &cluster, &genesis).await?;
+        let survey = Survey::take(&self, &cluster, &genesis, &connector).await?;
         // Test readiness, because a node that has just started names its last leader even without a majority.
         if let Some((node, _)) = survey.running.iter().find(|(_, status)| status.is_ready()) {
             return Err(Failure::Refused(format!(
@@ -326,7 +329,13 @@ impl Recover {
         Ok(accepted.used(found))
     }
 
-    async fn add_signature(&self, path: &Path, cluster: &Cluster, genesis: &Genesis) -> Result<(), Failure> {
+    async fn add_signature(
+        &self,
+        path: &Path,
+        cluster: &Cluster,
+        genesis: &Genesis,
+        connector: &Connector,
+    ) -> Result<(), Failure> {
         let admin = self.admin_key()?;
         let key = identity::public(&admin);
         let mut request = Request::read(path, genesis)?;
@@ -345,7 +354,7 @@ impl Recover {
         let lineage = identity::load_lineage(&self.place.data, genesis).unwrap_or_default();
         let members = &request.recovery.members;
         let keys = BTreeMap::from_iter(members.iter().map(|member| (member.node, Some(member.key))));
-        let survey = Survey::take(self, cluster, genesis).await?;
+        let survey = Survey::take(self, cluster, genesis, connector).await?;
         let findings = survey.compare(&request.kept(lineage), None, &keys).await?;
 
         outln!("{}", request.describe());

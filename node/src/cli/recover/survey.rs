@@ -10,7 +10,7 @@ use admin::recovery::losses::Comparison;
 use admin::{dial_out, disk_source, local_nodes};
 use causes::{Failure, Report};
 use config::{Cluster, identity};
-use gridseal_client::Client;
+use gridseal_client::Connector;
 use history::lines;
 use jiff::tz::TimeZone;
 use ledger::log::generation::Lineage;
@@ -48,8 +48,9 @@ impl<'a> Survey<'a> {
         command: &'a Recover,
         cluster: &'a Cluster,
         genesis: &'a Genesis,
+        connector: &Connector,
     ) -> Result<Survey<'a>, Failure> {
-        let mut running = local_nodes::running(cluster, genesis).await?;
+        let mut running = local_nodes::running(cluster, genesis, connector).await?;
 
         let callable = dial_out::callable_apis(cluster);
         let apis = running
@@ -57,7 +58,7 @@ impl<'a> Survey<'a> {
             .filter_map(|node| Some(cluster.node(*node)?.api.clone()));
         let apis = Vec::from_iter(apis.filter(|api| callable.contains(api)));
         let positions = 0..apis.len();
-        for (node, body) in dial_out::ask(&Client::new(apis, TIMEOUT), positions).await {
+        for (node, body) in dial_out::ask(&connector.client(apis, TIMEOUT), positions).await {
             if let Some(status) = body.and_then(|body| Status::deserialize(&body).ok()) {
                 running.entry(node).or_insert(status);
             }

@@ -6,7 +6,7 @@ use admin::grants::{KeptGrant, Revocation};
 use admin::signing::BACKUP_WARNING;
 use calls::{pending, refusals};
 use clap::Args;
-use gridseal_client::Client;
+use gridseal_client::{Client, Connector};
 use ledger::{Action, Digest, Role};
 use protocol::request;
 use protocol::response::books::write::{Pending, Written};
@@ -46,14 +46,14 @@ pub(in crate::cli) struct Approve {
 }
 
 impl Approve {
-    pub(in crate::cli) async fn run(self) -> Result<(), Failure> {
+    pub(in crate::cli) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         refusals::needs(Role::Operator, None);
 
-        self.approve().await.map_err(text::printable_failure)
+        self.approve(connector).await.map_err(text::printable_failure)
     }
 
-    async fn approve(&self) -> Result<(), Failure> {
-        let client = self.connection.open(!self.dry_run).await?;
+    async fn approve(&self, connector: &Connector) -> Result<(), Failure> {
+        let client = self.connection.open(!self.dry_run, connector).await?;
         // Never look up a digest as a contract id: anybody could name a contract after a pending action's
         // digest.
         let action = match Digest::parse(&self.what).filter(|_| self.terms.is_none()) {

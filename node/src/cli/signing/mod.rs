@@ -12,7 +12,7 @@ use admin::reachability;
 use calls::refusals;
 use causes::Failure;
 use clap::Args;
-use gridseal_client::Client;
+use gridseal_client::{Client, Connector};
 use terminal::outln;
 
 use super::support::client::{self, Credentials};
@@ -36,8 +36,8 @@ struct Connection {
 }
 
 impl Connection {
-    async fn open(&self, needs_key: bool) -> Result<Client, Failure> {
-        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+    async fn open(&self, needs_key: bool, connector: &Connector) -> Result<Client, Failure> {
+        let nodes = client::addresses(&self.node, self.cluster.as_deref(), connector)?;
         let client = self.credentials.client(nodes.clone(), TIMEOUT)?;
         if needs_key && client.signer().is_none() {
             return Err(Failure::Usage(refusals::NEEDS_KEY.to_owned()));
@@ -74,8 +74,8 @@ pub(super) struct Token {
 }
 
 impl Token {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        let client = self.connection.open(true).await?;
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        let client = self.connection.open(true, connector).await?;
         outln!("{}", client.token(Duration::from_secs(self.minutes * 60)).await?);
         Ok(())
     }

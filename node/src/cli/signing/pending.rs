@@ -4,7 +4,7 @@ use calls::pending;
 use causes::{Command, Failure};
 use clap::Args;
 use config::identity::key_x;
-use gridseal_client::{ApiRequest, missing_in_words};
+use gridseal_client::{ApiRequest, Connector, missing_in_words};
 use protocol::request;
 use protocol::response::books::contract::Contract;
 use protocol::response::node::pending::{Waiting, WaitingAction, WaitingSeal};
@@ -34,12 +34,12 @@ pub(in crate::cli) struct Pending {
 }
 
 impl Pending {
-    pub(in crate::cli) async fn run(self) -> Result<(), Failure> {
-        self.list().await.map_err(text::printable_failure)
+    pub(in crate::cli) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        self.list(connector).await.map_err(text::printable_failure)
     }
 
-    async fn list(&self) -> Result<(), Failure> {
-        let client = self.connection.open(false).await?;
+    async fn list(&self, connector: &Connector) -> Result<(), Failure> {
+        let client = self.connection.open(false, connector).await?;
         let key = client.signer().map(|key| key_x(&key));
         let mut query = request::access::Pending::new().signed(self.signed).limit(LISTED);
         query.key.clone_from(&key);

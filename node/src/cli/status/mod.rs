@@ -18,7 +18,7 @@ use calls::wait_notice::WaitNotice;
 use calls::{certificate, rules};
 use causes::{Failure, complete, printed};
 use clap::Args;
-use gridseal_client::Client;
+use gridseal_client::Connector;
 use gridseal_client::address::is_dial_out;
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status as NodeStatus;
@@ -68,17 +68,17 @@ pub(super) struct Status {
 }
 
 impl Status {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let poll = Poll::new(RECHECK, Duration::from_secs(self.timeout.into()));
         let notice = WaitNotice::new();
-        let mut findings = self.check().await?;
+        let mut findings = self.check(connector).await?;
         while self.wait
             && let Err(failure) = findings.verdict()
             && !findings.has_alarm()
             && poll.again().await
         {
             notice.on(&terminal::printable(&failure.to_string()));
-            findings = self.check().await?;
+            findings = self.check(connector).await?;
         }
         // These come after the wait, which serves to restart one node after the other.
         let unfinished = tls_rollout::problems(&statuses(&findings.reports));
@@ -92,7 +92,7 @@ impl Status {
 
         // If no node listens, this says how to start the cluster, as every other command does.
         if findings.reports.iter().all(|report| report.status.is_err()) {
-            let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+            let nodes = client::addresses(&self.node, self.cluster.as_deref(), connector)?;
             if let Err(failure @ Failure::Unavailable(_)) = reachability::check_listening(&nodes).await {
                 return Err(failure);
             }
@@ -100,26 +100,28 @@ impl Status {
         findings.verdict()
     }
 
-    async fn check(&self) -> Result<Findings, Failure> {
+    async fn check(&self, connector: &Connector) -> Result<Findings, Failure> {
         // A starting `up` may announce its cluster file only after the first check.
-        let targets = self.targets().await?;
-        let client = self.credentials.client(targets.callable.clone(), TIMEOUT)?;
+        let mut nodes = client::addresses(&self.node, self.cluster.as_deref(), connector)?;
+        let targets = self.targets(nodes.addresses.clone(), &nodes.connector).await?;
+        nodes.addresses.clone_from(&targets.callable);
+        let client = self.credentials.client(nodes, TIMEOUT)?;
 
         // The errors of nodes that don't respond become part of the JSON.
         let _plain = self.json.then(Plain::begin);
         Findings::of(&client, targets).await
     }
 
-    async fn targets(&self) -> Result<Targets, Failure> {
-        let callable = client::addresses(&self.node, self.cluster.as_deref())?;
+    async fn targets(&self, callable: Vec<String>, connector: &Connector) -> Result<Targets, Failure> {
         if !self.node.is_empty() {
             return Ok(Targets::callable(Vec::new(), callable));
         }
 
-        let cluster = cluster_file::for_calls(self.cluster.as_deref())?;
+        let cluster = cluster_file::for_calls(self.cluster.as_deref(), connector)?.cluster;
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
         if cluster.is_shipped()
-            && let Some((ids, addresses)) = nodes_beyond(&Client::new(callable.clone(), TIMEOUT), &ids).await
+            && let Some((ids, addresses)) =
+                nodes_beyond(&connector.client(callable.clone(), TIMEOUT), &ids).await
         {
             return Ok(Targets::callable(ids, addresses));
         }

@@ -16,7 +16,7 @@ use certifier::results::CERTIFICATES;
 use certifier::run::certify;
 use clap::Args;
 use config::identity;
-use gridseal_client::Client;
+use gridseal_client::{Client, Connector};
 use jiff::civil::Date;
 use ledger::Role;
 use ledger::state::rules_version::NEWEST;
@@ -50,7 +50,7 @@ pub(in crate::cli) struct Certify {
 
 impl Certify {
     /// Certifies the study if `--certify` was given.
-    pub(super) async fn run(&self, study: &Study, out: &Path) -> Result<(), Failure> {
+    pub(super) async fn run(&self, study: &Study, out: &Path, connector: &Connector) -> Result<(), Failure> {
         let Some(cluster) = &self.certify else {
             return Ok(());
         };
@@ -68,7 +68,7 @@ impl Certify {
             name.map(|(name, _)| format!("{name} *")).as_deref(),
         );
 
-        let (client, in_force) = connect(cluster, &self.credentials).await?;
+        let (client, in_force) = connect(cluster, &self.credentials, connector).await?;
         if in_force == RULES {
             plan = Certification::new(study, epochs.clone(), RULES)?;
         }
@@ -129,12 +129,16 @@ fn describe_period(study: &Study, epochs: &Range<u64>) -> String {
 
 /// Connects to the cluster that a file or an address names, and returns its rules version. Fails if that is
 /// too old.
-async fn connect(named: &str, credentials: &client::Credentials) -> Result<(Client, u32), Failure> {
+async fn connect(
+    named: &str,
+    credentials: &client::Credentials,
+    connector: &Connector,
+) -> Result<(Client, u32), Failure> {
     let file = Path::new(named);
     let nodes = if named.contains(':') && !file.exists() {
-        client::addresses(&[named.to_owned()], None)
+        client::addresses(&[named.to_owned()], None, connector)
     } else {
-        client::addresses(&[], Some(file))
+        client::addresses(&[], Some(file), connector)
     };
     let client = meter_client::connect(nodes?, credentials).await?;
     let status = client.fetch(0, &cluster::Status::new()).await?;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use ::causes::Failure;
 use clap::Args;
+use gridseal_client::Connector;
 use proofs::table;
 use study::indicators::sum;
 use study::{Assessment, Study};
@@ -57,11 +58,11 @@ pub(super) struct Command {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        self.study().await.map_err(text::printable_failure)
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        self.study(connector).await.map_err(text::printable_failure)
     }
 
-    async fn study(self) -> Result<(), Failure> {
+    async fn study(self, connector: &Connector) -> Result<(), Failure> {
         if let Some(folder) = &self.example {
             return example(folder);
         }
@@ -77,7 +78,7 @@ impl Command {
             ..study::Supplied::default()
         };
         let study = compare(&file, &out, &supplied)?;
-        self.certify.run(&study, &out).await
+        self.certify.run(&study, &out, connector).await
     }
 }
 

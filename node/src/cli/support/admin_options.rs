@@ -6,7 +6,7 @@ use std::time::Duration;
 use admin::{cluster_file, reachability};
 use causes::Failure;
 use clap::Args;
-use gridseal_client::Client;
+use gridseal_client::{Client, Connector};
 
 use super::client;
 
@@ -45,28 +45,40 @@ impl AdminOptions {
         self.cluster.clone().unwrap_or_else(|| cluster_file::HERE.into())
     }
 
-    /// The addresses of the nodes to contact.
-    pub(in crate::cli) fn nodes(&self) -> Result<Vec<String>, Failure> {
+    /// The nodes to contact.
+    pub(in crate::cli) fn nodes(&self, connector: &Connector) -> Result<reachability::Nodes, Failure> {
+        let cluster = self.cluster.as_deref();
         if self.node.is_empty()
             && let Some(data) = &self.data
         {
-            cluster_file::find_with_data(self.cluster.as_deref(), data)?;
+            // The party's own node is found by its key in this directory.
+            let found = cluster_file::find_with_data(cluster, data, connector)?;
+            let mut nodes = client::addresses(&[], cluster, &found.connector)?;
+            nodes.has_production_file |= !found.cluster.development;
+            return Ok(nodes);
         }
-        client::addresses(&self.node, self.cluster.as_deref())
+        client::addresses(&self.node, cluster, connector)
     }
 
     /// The number of nodes that are named, including those that only dial out and can't be contacted.
-    pub(in crate::cli) fn node_count(&self) -> Result<usize, Failure> {
+    pub(in crate::cli) fn node_count(&self, connector: &Connector) -> Result<usize, Failure> {
         if !self.node.is_empty() || gridseal_client::simulated_nodes().is_some() {
-            return Ok(self.nodes()?.len());
+            return Ok(self.nodes(connector)?.addresses.len());
         }
-        Ok(cluster_file::for_calls(self.cluster.as_deref())?.nodes.len())
+        Ok(cluster_file::for_calls(self.cluster.as_deref(), connector)?
+            .cluster
+            .nodes
+            .len())
     }
 
     /// Creates a client, unless all nodes refuse connections.
-    pub(in crate::cli) async fn client(&self, timeout: Duration) -> Result<Client, Failure> {
-        let nodes = self.nodes()?;
+    pub(in crate::cli) async fn client(
+        &self,
+        timeout: Duration,
+        connector: &Connector,
+    ) -> Result<Client, Failure> {
+        let nodes = self.nodes(connector)?;
         reachability::check_listening(&nodes).await?;
-        Ok(Client::new(nodes, timeout))
+        Ok(nodes.client(timeout))
     }
 }

@@ -5,14 +5,14 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use admin::reachability::check_listening;
+use admin::reachability::{Nodes, check_listening};
 use admin::{cluster_file, dial_out, plain_text};
 use calls::refusals;
 use calls::wait_notice::with_notices;
 use causes::Failure;
 use clap::Args;
 use config::{identity, split_scheme};
-use gridseal_client::{Client, simulated_nodes};
+use gridseal_client::{Client, Connector, simulated_nodes};
 use serde::Serialize;
 use terminal::output;
 
@@ -31,15 +31,19 @@ pub(in crate::cli) struct Connection {
 
 impl Connection {
     /// A client of the nodes, whether or not they can be reached.
-    pub(in crate::cli) fn client(&self, timeout: Duration) -> Result<Client, Failure> {
-        let nodes = addresses(&self.node, self.cluster.as_deref())?;
+    pub(in crate::cli) fn client(&self, timeout: Duration, connector: &Connector) -> Result<Client, Failure> {
+        let nodes = addresses(&self.node, self.cluster.as_deref(), connector)?;
         self.credentials.client(nodes, timeout)
     }
 
     /// A client of the nodes, unless all of them refuse connections. `timeout` bounds the attempts of each
     /// call, and a slow call says what it waits for.
-    pub(in crate::cli) async fn connect(&self, timeout: Duration) -> Result<Client, Failure> {
-        let nodes = addresses(&self.node, self.cluster.as_deref())?;
+    pub(in crate::cli) async fn connect(
+        &self,
+        timeout: Duration,
+        connector: &Connector,
+    ) -> Result<Client, Failure> {
+        let nodes = addresses(&self.node, self.cluster.as_deref(), connector)?;
         check_listening(&nodes).await?;
         self.credentials.client(nodes, timeout).map(with_notices)
     }
@@ -79,12 +83,12 @@ impl Credentials {
 
     /// A client of these nodes with the key or the token, if there is one. Options win over the environment,
     /// and a key over a token.
-    pub(in crate::cli) fn client(&self, nodes: Vec<String>, timeout: Duration) -> Result<Client, Failure> {
+    pub(in crate::cli) fn client(&self, nodes: Nodes, timeout: Duration) -> Result<Client, Failure> {
         if self.key_path().is_some() || self.token().is_some() {
-            plain_text::check_token(&nodes)?;
+            plain_text::check_token(&nodes.addresses, &nodes.connector)?;
         }
 
-        let client = self.identify(Client::new(nodes, timeout))?;
+        let client = self.identify(nodes.client(timeout))?;
         refusals::reword_for(client.signer());
         Ok(client)
     }
@@ -115,16 +119,25 @@ impl Credentials {
 }
 
 /// The nodes of the command line, else of the simulator, else those of the cluster file that this host can
-/// call, as `host:port` or `https://host:port`.
+/// call, as `host:port` or `https://host:port`. If that file is read, its settings extend `connector`.
 pub(in crate::cli) fn addresses(
     named: &[String],
     cluster: Option<&std::path::Path>,
-) -> Result<Vec<String>, Failure> {
+    connector: &Connector,
+) -> Result<Nodes, Failure> {
+    let without_file = |addresses| Nodes {
+        addresses,
+        connector: connector.clone(),
+        has_production_file: false,
+    };
+
     if named.is_empty() {
         if let Some(nodes) = simulated_nodes() {
-            return Ok(nodes.to_vec());
+            return Ok(without_file(nodes.to_vec()));
         }
-        let cluster = cluster_file::for_calls(cluster)?;
+        let cluster_file::Found {
+            cluster, connector, ..
+        } = cluster_file::for_calls(cluster, connector)?;
         let apis = dial_out::callable_apis(&cluster);
         if apis.is_empty() {
             return Err(Failure::Usage(format!(
@@ -132,7 +145,11 @@ pub(in crate::cli) fn addresses(
                 cluster.source
             )));
         }
-        return Ok(apis);
+        return Ok(Nodes {
+            addresses: apis,
+            connector,
+            has_production_file: !cluster.development,
+        });
     }
     let address = |url: &String| {
         let address = url.strip_prefix("http://").unwrap_or(url).trim_end_matches('/');
@@ -144,7 +161,7 @@ pub(in crate::cli) fn addresses(
         }
         Ok(address.to_owned())
     };
-    named.iter().map(address).collect()
+    Ok(without_file(named.iter().map(address).collect::<Result<_, _>>()?))
 }
 
 /// Prints JSON on standard output.
@@ -167,11 +184,14 @@ mod tests {
     fn nodes_are_given_with_or_without_scheme() {
         let named = ["http://127.0.0.1:3001/".to_owned(), "https://h:1/".to_owned()];
         assert_eq!(
-            addresses(&named, None),
+            addresses(&named, None, &Connector::default()).map(|nodes| nodes.addresses),
             Ok(vec!["127.0.0.1:3001".to_owned(), "https://h:1".to_owned()])
         );
         for bad in ["https://h", "h", "http://h:1/api"] {
-            assert!(addresses(&[bad.to_owned()], None).is_err(), "{bad}");
+            assert!(
+                addresses(&[bad.to_owned()], None, &Connector::default()).is_err(),
+                "{bad}"
+            );
         }
     }
 }

@@ -3,17 +3,17 @@
 use std::path::{Path, PathBuf};
 
 use admin::cluster_file::running_up::RunningUp;
-use admin::cluster_file::{self, DATA, find_with_data, in_data, other_data, warn_of_other_data};
+use admin::cluster_file::{self, DATA, Found, find_with_data, in_data, other_data, warn_of_other_data};
 use admin::recovery::repeat::Interrupted;
 use causes::{Command, Failure, at};
-use config::Cluster;
+use gridseal_client::Connector;
 use ledger::Genesis;
 
 use crate::cli::ClusterPaths;
 
 /// Like [`cluster_file::find`], for a command that works on a data directory.
-pub(in crate::cli) fn of(place: &ClusterPaths) -> Result<(Cluster, Option<PathBuf>), Failure> {
-    find_with_data(path_of(place).as_deref(), &place.data)
+pub(in crate::cli) fn of(place: &ClusterPaths, connector: &Connector) -> Result<Found, Failure> {
+    find_with_data(path_of(place).as_deref(), &place.data, connector)
 }
 
 /// The file of the command line, else that of the `up` that runs on this data, else the one that `up --nodes`

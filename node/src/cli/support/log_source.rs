@@ -8,7 +8,7 @@ use calls::refusals;
 use causes::{Failure, at};
 use clap::Args;
 use config::identity;
-use gridseal_client::Client;
+use gridseal_client::{Client, Connector};
 use history::reader::{Claims, Reader, Visitor, check_files};
 use jiff::tz::TimeZone;
 use ledger::{Genesis, Role};
@@ -113,8 +113,8 @@ impl Source {
         identity::genesis_path(&place.data)
     }
 
-    pub(in crate::cli) async fn connect(&self) -> Result<Client, Failure> {
-        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+    pub(in crate::cli) async fn connect(&self, connector: &Connector) -> Result<Client, Failure> {
+        let nodes = client::addresses(&self.node, self.cluster.as_deref(), connector)?;
         reachability::check_listening(&nodes).await?;
         let client = self.credentials.client(nodes, TIMEOUT)?;
         Ok(client.with_response_limit(MAX_RESPONSE_BYTES))
@@ -135,10 +135,11 @@ impl Source {
         &self,
         reader: &mut Reader,
         visit: &mut Visitor<'_>,
+        connector: &Connector,
     ) -> Result<Claims, Failure> {
         match &self.from {
             Some(from) => reader.read_disk(from, visit).await,
-            None => reader.read_nodes(&self.connect().await?, visit).await,
+            None => reader.read_nodes(&self.connect(connector).await?, visit).await,
         }
     }
 }

@@ -14,7 +14,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A client of a cluster whose epochs are quarter-hours.
 pub(in crate::cli) async fn connect(
-    nodes: Vec<String>,
+    nodes: reachability::Nodes,
     credentials: &client::Credentials,
 ) -> Result<Client, Failure> {
     reachability::check_listening(&nodes).await?;

@@ -8,7 +8,7 @@ use calls::sealing::EpochList;
 use calls::zone;
 use causes::Failure;
 use clap::{ArgGroup, Args};
-use gridseal_client::Client;
+use gridseal_client::{Client, Connector};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
@@ -53,13 +53,14 @@ impl PeriodOptions {
         &mut self,
         connection: &Connection,
         timeout: Duration,
+        connector: &Connector,
     ) -> Result<(), Failure> {
         if self.zone.given().is_none() {
-            let client = connection.connect(timeout).await?;
+            let client = connection.connect(timeout, connector).await?;
             self.zone.default_to(zone::of_cluster(&client).await?);
         }
         if let Some(at) = self.at.take() {
-            let clock = EpochClock::fetch(&connection.connect(timeout).await?).await?;
+            let clock = EpochClock::fetch(&connection.connect(timeout, connector).await?).await?;
             self.from = Some(single_epoch(&at, self.zone.get(), clock)?.first.get().to_string());
             self.to.clone_from(&self.from);
         }
@@ -69,7 +70,7 @@ impl PeriodOptions {
         if edges.is_empty() {
             return Ok(());
         }
-        let last = EpochClock::fetch(&connection.connect(timeout).await?)
+        let last = EpochClock::fetch(&connection.connect(timeout, connector).await?)
             .await?
             .last();
         let last = last.ok_or_else(|| Failure::Refused("no epoch has ended yet".to_owned()))?;

@@ -10,7 +10,7 @@ use std::net::{TcpListener, ToSocketAddrs as _};
 use std::path::Path;
 use std::time::Duration;
 
-use admin::cluster_file::{self, openness};
+use admin::cluster_file::{self, Found, openness};
 use admin::founding::NewCluster;
 use admin::{adoption, local_nodes, plain_text};
 use calls::poll::Poll;
@@ -22,7 +22,7 @@ use demo::live::{self, Live};
 use demo::market::{self, StreetMarket};
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
-use gridseal_client::Client;
+use gridseal_client::Connector;
 use host::log_filter;
 use local_cluster::{Children, FaultController, NodeSpec, readiness, recipes};
 use terminal::{errln, outln, output};
@@ -111,12 +111,13 @@ pub(super) struct Up {
 }
 
 impl Up {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         if self.print_cluster {
             return output::print_text(node_count::built_in(self.nodes.map(usize::from))?)
                 .map_err(|error| Failure::Broken(format!("standard output: {error}")));
         }
-        let (cluster, file) = cluster_paths::of(&self.place)?;
+        let found = cluster_paths::of(&self.place, connector)?;
+        let cluster = &found.cluster;
         if !cluster.development && self.live {
             let message = "--live continues the demonstration, which only a development cluster can run";
             return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
@@ -130,12 +131,16 @@ impl Up {
             return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
         }
         let data = &self.place.data;
-        let in_plain_text = plain_text::of_all_nodes(&cluster, file.as_deref(), data)?;
-        openness::check(&cluster, in_plain_text, "nothing was started")?;
+        let in_plain_text = plain_text::of_all_nodes(cluster, found.file.as_deref(), data)?;
+        openness::check(cluster, in_plain_text, "nothing was started")?;
         let _lock = lock(data)?;
-        let (cluster, file) = match self.nodes {
-            Some(count) => node_count::with_count(cluster, file, data, count.into())?,
-            None => (cluster, file),
+        let Found {
+            cluster,
+            file,
+            connector,
+        } = match self.nodes {
+            Some(count) => node_count::with_count(found, data, count.into())?,
+            None => found,
         };
         if self.place.cluster.is_none() {
             node_count::warn_of_unused_options(file.as_deref(), data);
@@ -195,7 +200,7 @@ impl Up {
         let faults = FaultController::new(cluster.nodes.iter().map(|node| node.id));
         let mut children = Children::start(recipes, &env, &faults)?;
         let outcome = tokio::select! {
-            outcome = self.work(&cluster, adopts, &faults, &console) => outcome,
+            outcome = self.work(&cluster, adopts, &faults, &console, &connector) => outcome,
             failure = children.none_starts() => Err(failure),
             () = stop.asked() => Ok(()),
         };
@@ -212,9 +217,10 @@ impl Up {
         adopts: bool,
         faults: &FaultController,
         console: &Console,
+        connector: &Connector,
     ) -> Result<(), Failure> {
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
-        let client = Client::new(apis, TIMEOUT);
+        let client = connector.client(apis, TIMEOUT);
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
         let ready = readiness::majority(&client, &ids, self.once).await?;
         let ready: Vec<String> = ready
@@ -229,7 +235,9 @@ impl Up {
                 errln!("{kept}");
             }
         } else {
-            self.rules.compare(&Client::new(ready.clone(), TIMEOUT)).await?;
+            self.rules
+                .compare(&connector.client(ready.clone(), TIMEOUT))
+                .await?;
         }
 
         let extends_demo = self.demo || self.demo_epochs.is_some() || self.live;
@@ -253,7 +261,7 @@ impl Up {
             None
         };
 
-        let shown = match self.demonstrate(ready, kept_epochs).await {
+        let shown = match self.demonstrate(ready, kept_epochs, connector).await {
             // Keep the cluster running: the demonstration may have failed only because users have added their
             // own data.
             Err(failure) if !self.once => {
@@ -268,7 +276,7 @@ impl Up {
                 None if self.live => live.run(live.prepare().await?, true).boxed_local(),
                 None => return Ok(()),
             };
-            return narrated(self.narrator(cluster, faults).await, console, trading).await;
+            return narrated(self.narrator(cluster, faults, connector).await, console, trading).await;
         }
 
         // Without --live, an error matters only once a user turns trading on in the web page.
@@ -278,7 +286,7 @@ impl Up {
             false => None,
         };
         // Scripts begin when they see the next lines, so the narrator must be watching by then.
-        let narrator = self.narrator(cluster, faults).await;
+        let narrator = self.narrator(cluster, faults, connector).await;
         outln!(
             "\nOpen {0}/ in a browser.\n\
              The API is on every node: POST {0}/api/<service>/<action>, described in /api/openapi.json.\n\
@@ -315,6 +323,7 @@ impl Up {
         &self,
         ready: Vec<String>,
         kept_epochs: Result<Option<usize>, Failure>,
+        connector: &Connector,
     ) -> Result<bool, Failure> {
         if self.no_demo || self.market {
             return Ok(false);
@@ -327,7 +336,9 @@ impl Up {
         }
 
         let waiting = WaitNotice::new();
-        let client = Client::new(ready, TIMEOUT).with_progress(move |what| waiting.on(what));
+        let client = connector
+            .client(ready, TIMEOUT)
+            .with_progress(move |what| waiting.on(what));
         let Some(proof) = demo::run(&client, &self.place.data, self.demo_epochs, self.demo).await? else {
             return Ok(false);
         };
@@ -335,11 +346,16 @@ impl Up {
         Ok(true)
     }
 
-    async fn narrator(&self, cluster: &Cluster, faults: &FaultController) -> Option<Narrator> {
+    async fn narrator(
+        &self,
+        cluster: &Cluster,
+        faults: &FaultController,
+        connector: &Connector,
+    ) -> Option<Narrator> {
         if self.quiet {
             return None;
         }
-        Some(Narrator::new(cluster, &self.place.data, faults).await)
+        Some(Narrator::new(cluster, &self.place.data, faults, connector).await)
     }
 
     /// Example commands to copy. `shown` means that the demonstration has run, so its data exists.

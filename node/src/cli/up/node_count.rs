@@ -1,8 +1,8 @@
 //! `gridseal up --nodes N`: derives a cluster file with that many nodes, and keeps it in the data directory.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use admin::cluster_file;
+use admin::cluster_file::{self, Found};
 use causes::{Command, Failure, at, printed};
 use config::{Cluster, SHIPPED, Tls, identity};
 use gridseal_client::address::is_loopback;
@@ -13,12 +13,7 @@ const HEADER: &str =
     "# Written by `gridseal up --nodes`. `gridseal up --print-cluster` explains the options.\n";
 
 /// The cluster and its file if that has `count` nodes, or else a copy in `data` that has.
-pub(super) fn with_count(
-    cluster: Cluster,
-    file: Option<PathBuf>,
-    data: &Path,
-    count: usize,
-) -> Result<(Cluster, Option<PathBuf>), Failure> {
+pub(super) fn with_count(found: Found, data: &Path, count: usize) -> Result<Found, Failure> {
     let copy = cluster_file::in_data(data);
     let is_founded = identity::genesis_path(data).exists();
     let refused = |why: String| {
@@ -41,19 +36,19 @@ pub(super) fn with_count(
         }
     }
     // The copy of a founded cluster may have been edited as members came and went.
-    if cluster.nodes.len() == count || (is_founded && file.as_ref() == Some(&copy)) {
-        return Ok((cluster, file));
+    if found.cluster.nodes.len() == count || (is_founded && found.file.as_ref() == Some(&copy)) {
+        return Ok(found);
     }
     if is_founded {
         let why = "has a cluster file of its own; name that with --cluster FILE instead";
         return Err(refused(why.to_owned()));
     }
-    let text = match &file {
+    let text = match &found.file {
         Some(file) => gridseal_table::toml_file::read(file).map_err(at(file))?,
         None => SHIPPED.to_owned(),
     };
-    std::fs::write(&copy, resized(&cluster, &text, count)?).map_err(at(&copy))?;
-    cluster_file::find(Some(&copy))
+    std::fs::write(&copy, resized(&found.cluster, &text, count)?).map_err(at(&copy))?;
+    cluster_file::find(Some(&copy), &found.connector)
 }
 
 /// Warns if `file` is the copy in `data`, and the options of `./cluster.toml` differ from it.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use causes::Failure;
 use config::{Cluster, identity};
-use gridseal_client::{Client, Error};
+use gridseal_client::{Connector, Error};
 use ledger::{Genesis, NodeId};
 use protocol::request;
 use protocol::response::node::status::Status;
@@ -40,8 +40,12 @@ pub fn ids(data: &Path) -> Vec<NodeId> {
 
 /// The answers to `cluster.status` of those nodes of the cluster file that are running and belong to this
 /// genesis.
-pub async fn running(cluster: &Cluster, genesis: &Genesis) -> Result<BTreeMap<NodeId, Status>, Failure> {
-    let client = Client::new(dial_out::callable_apis(cluster), Duration::from_secs(2));
+pub async fn running(
+    cluster: &Cluster,
+    genesis: &Genesis,
+    connector: &Connector,
+) -> Result<BTreeMap<NodeId, Status>, Failure> {
+    let client = connector.client(dial_out::callable_apis(cluster), Duration::from_secs(2));
     let statuses = readable(client.fetch_local_all(&request::cluster::Status::new()).await?)?;
     let ours = statuses.filter(|status| status.cluster.0 == genesis.cluster());
     Ok(ours.map(|status| (status.node, status)).collect())

@@ -14,7 +14,7 @@ use config::Cluster as File;
 use config::identity::host_certificate::{HostCertificate, https_files};
 use config::identity::{self, os_entropy};
 use futures::future::join_all;
-use gridseal_client::{ApiRequest, Client, trust_ca_file};
+use gridseal_client::{ApiRequest, Client, Connector};
 use local_cluster::readiness::ready;
 use local_cluster::{NodeAddresses, NodeProcess, NodeSpec, cluster_file, recipes, rotate_log};
 use protocol::request::cluster;
@@ -102,7 +102,6 @@ impl Drop for TempDir {
 fn encrypted(cluster_file: &str, dir: &Path) -> Result<String, Failure> {
     let certificate = HostCertificate::generate("https://127.0.0.1:443", SystemClock.now());
     certificate.map_err(Failure::Broken)?.store(dir)?;
-    trust_ca_file(&https_files(dir).cert).map_err(Failure::Broken)?;
 
     let https = "\nhttps_cert = \"https.key\"\nhttps_key = \"https.key\"\napi = \"https://";
     Ok(cluster_file.replace("\napi = \"", https) + "[tls]\npeers = \"required\"\nca = \"https.key\"\n")
@@ -141,8 +140,12 @@ impl Cluster {
             .collect::<Result<Vec<_>, _>>();
         let nodes = nodes.map_err(|error| Failure::Broken(error.to_string()))?;
         let mut text = cluster_file(epoch_ms, true, &nodes);
+        let mut connector = Connector::default();
         if setup.tls {
             text = encrypted(&text, &temp.0)?;
+            connector = connector
+                .with_ca_file(&https_files(&temp.0).cert)
+                .map_err(Failure::Broken)?;
         }
         std::fs::write(&file, text + &layout.options).map_err(broken)?;
         let cluster = File::read(&file)?;
@@ -163,7 +166,7 @@ impl Cluster {
         }
         let mut cluster = Self {
             temp,
-            client: Arc::new(Client::new(apis, TIMEOUT)),
+            client: Arc::new(connector.client(apis, TIMEOUT)),
             running: specs.iter().map(|_| None).collect(),
             specs,
         };

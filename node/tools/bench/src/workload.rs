@@ -155,7 +155,7 @@ pub(super) async fn run(setup: &Setup, workload: &Workload, rate: Option<u32>) -
 async fn streams(client: &Client, node: usize) -> Result<Vec<StreamClient>, Failure> {
     let mut streams = Vec::new();
     for _ in 0..STREAMS {
-        let stream = StreamClient::connect(client.address(node)).await;
+        let stream = StreamClient::connect_with(client.connector(), client.address(node)).await;
         streams.push(stream.map_err(|error| Failure::Unavailable(error.to_string()))?);
     }
     Ok(streams)

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use admin::{cluster_file, member_files};
 use config::{Cluster, Member};
+use gridseal_client::Connector;
 use ledger::NodeId;
 use server::node_backend::NodeBackend;
 
@@ -46,6 +47,8 @@ fn stamp(path: &Path) -> Stamp {
 /// Keeps the node's view of the other members' addresses and certificates up to date.
 pub struct MemberMonitor {
     file: Option<PathBuf>,
+    /// The connector with which the node calls the others.
+    connector: Connector,
     /// `None` until the first look, because the files may have changed since the node read them.
     watched: Option<Watched>,
     /// The nodes of the cluster file, as it was last read.
@@ -58,9 +61,10 @@ pub struct MemberMonitor {
 
 impl MemberMonitor {
     /// Follows the file from which `cluster` was read. `None` stands for the built-in one.
-    pub fn new(file: Option<PathBuf>, cluster: &Cluster) -> Self {
+    pub fn new(file: Option<PathBuf>, cluster: &Cluster, connector: Connector) -> Self {
         MemberMonitor {
             file,
+            connector,
             watched: None,
             listed: Vec::new(),
             known: cluster
@@ -109,17 +113,21 @@ impl MemberMonitor {
 
     pub(crate) async fn read(&mut self) {
         let file = self.file.clone();
+        let connector = self.connector.clone();
         let read = tokio::task::spawn_blocking(move || {
             let path = file.as_deref().unwrap_or(Path::new(cluster_file::HERE));
             // Note the files first, so that a change while they are read is noticed.
             let watched = Watched::new(member_files::paths(path));
-            (watched, cluster_file::find(file.as_deref()))
+            (watched, cluster_file::find(file.as_deref(), &connector))
         });
         let Ok((watched, found)) = read.await else { return };
         self.watched = Some(watched);
         match found {
-            Ok((cluster, Some(_))) => self.listed = cluster.nodes,
-            Ok((_, None)) => {}
+            Ok(found) if found.file.is_some() => {
+                self.connector.update_from(&found.connector);
+                self.listed = found.cluster.nodes;
+            }
+            Ok(_) => {}
             Err(why) => {
                 tracing::warn!(%why, "can't reload the cluster file or its tls.ca; the previous ones stay in use")
             }

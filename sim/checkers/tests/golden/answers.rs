@@ -97,7 +97,7 @@ impl Node {
         let backend = BareLedger::new(Arc::new(RwLock::new(cluster.ledger)), node_key(1));
         Node {
             book: Compared::of(&log).book,
-            router: server::api::router(Arc::new(backend), &Config::shipped()),
+            router: server::api::router(Arc::new(backend), &Config::shipped(), Default::default()),
         }
     }
 

@@ -1,33 +1,25 @@
 //! The addresses at which a node of this host listens. Behind a port forwarding, the host may be unable to
 //! reach its own public address.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::pin::pin;
 use std::time::Duration;
 
 use futures::future::{Either, select, select_ok};
-use parking_lot::Mutex;
 use tokio::time::timeout;
 
 /// The head start of the listening addresses over the public one.
 const HEAD_START: Duration = Duration::from_millis(100);
 
-/// The listening addresses by the public `host:port`.
-static LISTENING: Mutex<BTreeMap<String, Vec<String>>> = Mutex::new(BTreeMap::new());
-
-/// Makes all clients of this process also try these addresses for `https://{public}`. Plain HTTP never uses
-/// them, because only the certificate shows that the right node has answered.
-pub fn set_listening_addresses(public: &str, addresses: Vec<String>) {
-    LISTENING.lock().insert(public.to_owned(), addresses);
-}
-
 /// The first attempt that succeeds, at a listening address or at the public one.
-pub(super) async fn race<T, F>(public: &str, attempt: impl Fn(String) -> F) -> io::Result<T>
+pub(super) async fn race<T, F>(
+    public: &str,
+    listening: Vec<String>,
+    attempt: impl Fn(String) -> F,
+) -> io::Result<T>
 where
     F: Future<Output = io::Result<T>>,
 {
-    let listening = LISTENING.lock().get(public).cloned().unwrap_or_default();
     if listening.is_empty() {
         return attempt(public.to_owned()).await;
     }
@@ -72,9 +64,9 @@ mod tests {
         for local in behaviours {
             for remote in behaviours {
                 let public = format!("public {remote}");
-                set_listening_addresses(&public, vec![format!("local {local}")]);
+                let listening = vec![format!("local {local}")];
 
-                let outcome = timeout(100 * HEAD_START, race(&public, attempt)).await;
+                let outcome = timeout(100 * HEAD_START, race(&public, listening, attempt)).await;
                 let case = format!("{local}, {remote}: {outcome:?}");
                 match outcome {
                     Ok(Ok(address)) => assert!(local != "answers" || address == "local answers", "{case}"),

@@ -1,8 +1,10 @@
 //! Opens connections to a node's API, with TLS for `https://` addresses.
 
 mod listening;
+mod process_default;
 mod trust_store;
 
+use std::collections::BTreeMap;
 use std::error::Error as _;
 use std::io;
 use std::sync::Arc;
@@ -14,6 +16,7 @@ use futures::future::BoxFuture;
 use hyper::Uri;
 use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use rustls::pki_types::ServerName;
 use rustls::{CertificateError, ClientConfig};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -23,29 +26,106 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tower::Service;
 
-pub use self::listening::set_listening_addresses;
-pub use self::trust_store::{trust, trust_ca_file};
+pub(crate) use self::process_default::process_default;
+pub use self::process_default::{accept_plain_text, trust_ca_file};
+use self::trust_store::TrustStore;
 use crate::address::{DIAL_OUT_API_DOMAIN, on_loopback, split_scheme};
 
 /// The timeout for opening a connection, and separately for its TLS handshake.
 const CONNECT: Duration = Duration::from_secs(5);
 
-/// Connects to `host:port` or `https://host:port`.
+/// How a client reaches nodes: which certificates it trusts, and whether it sends tokens in plain text. The
+/// default trusts only the system's certificates, and sends tokens in plain text only to this host.
 ///
-/// # Errors
-/// The network's error; `InvalidData` if the certificate is refused or the port doesn't serve HTTPS.
-pub async fn connect(address: &str) -> io::Result<Box<dyn Socket>> {
-    let (https, authority) = split_scheme(address);
-    let local = local_address(authority);
-    let target = local.as_deref().unwrap_or(authority);
-    if !https {
-        return Ok(Box::new(connect_tcp(target).await?));
+/// Clones are cheap. Each `with_` method returns a new connector, and changes no existing client.
+#[derive(Clone, Default)]
+pub struct Connector {
+    /// Clones share these, so that certificates are loaded and renewed once for all of them.
+    settings: Arc<Mutex<Settings>>,
+}
+
+#[derive(Clone, Default)]
+struct Settings {
+    trust: TrustStore,
+    accepts_plain_text: bool,
+    /// The listening addresses of this host's nodes, by their public `host:port`.
+    listening: BTreeMap<String, Vec<String>>,
+}
+
+impl std::fmt::Debug for Connector {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Connector")
+    }
+}
+
+impl Connector {
+    fn of(settings: Settings) -> Self {
+        Self {
+            settings: Arc::new(Mutex::new(settings)),
+        }
     }
 
-    // Wherever the connection leads, the certificate must be for the node's own name.
-    let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
-    let attempt = |target: String| async move { secure(connect_tcp(&target).await?, host).await };
-    Ok(Box::new(listening::race(target, attempt).await?))
+    fn copy_settings(&self) -> Settings {
+        self.settings.lock().clone()
+    }
+
+    /// A connector that also sends tokens in plain HTTP to other hosts. Use it only if something else encrypts
+    /// those connections, such as a VPN.
+    #[must_use]
+    pub fn with_plain_text(&self) -> Self {
+        Self::of(Settings {
+            accepts_plain_text: true,
+            ..self.copy_settings()
+        })
+    }
+
+    pub(crate) fn accepts_plain_text(&self) -> bool {
+        self.settings.lock().accepts_plain_text
+    }
+
+    /// A connector that also tries these addresses for `https://{public}`. Plain HTTP never uses them, because
+    /// only the certificate shows that the right node has answered.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_listening_addresses(&self, public: &str, addresses: Vec<String>) -> Self {
+        let mut settings = self.copy_settings();
+        settings.listening.insert(public.to_owned(), addresses);
+        Self::of(settings)
+    }
+
+    /// Gives this connector and its clones the settings of another, so that the clients of a running node
+    /// follow its files.
+    #[doc(hidden)]
+    pub fn update_from(&self, other: &Connector) {
+        let settings = other.copy_settings();
+        *self.settings.lock() = settings;
+    }
+
+    /// Connects to `host:port` or `https://host:port`.
+    ///
+    /// # Errors
+    /// The network's error; `InvalidData` if the certificate is refused or the port doesn't serve HTTPS.
+    #[doc(hidden)]
+    pub async fn connect(&self, address: &str) -> io::Result<Box<dyn Socket>> {
+        let (https, authority) = split_scheme(address);
+        let local = local_address(authority);
+        let target = local.as_deref().unwrap_or(authority);
+        if !https {
+            return Ok(Box::new(connect_tcp(target).await?));
+        }
+
+        // Wherever the connection leads, the certificate must be for the node's own name.
+        let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
+        let attempt = |target: String| async move { secure(self, connect_tcp(&target).await?, host).await };
+        let listening = self.settings.lock().listening.get(target).cloned();
+        Ok(Box::new(
+            listening::race(target, listening.unwrap_or_default(), attempt).await?,
+        ))
+    }
+
+    fn tls_config(&self) -> io::Result<Arc<ClientConfig>> {
+        self.settings.lock().trust.config()
+    }
 }
 
 /// Opens a TCP connection to `host:port`. An address of the host that drops packets doesn't keep its others
@@ -94,16 +174,17 @@ fn local_address(authority: &str) -> Option<String> {
 
 /// Starts TLS. A refused certificate may have been renewed, so this reconnects once if the trusted files have
 /// changed.
-async fn secure(stream: TcpStream, host: &str) -> io::Result<TlsStream<TcpStream>> {
+async fn secure(connector: &Connector, stream: TcpStream, host: &str) -> io::Result<TlsStream<TcpStream>> {
     let address = stream.peer_addr()?;
-    let config = trust_store::config()?;
+    let config = connector.tls_config()?;
     let refusal = match handshake(stream, host, Arc::clone(&config)).await {
         Err(error) if is_refused_certificate(&error) => error,
         outcome => return outcome.map_err(explain),
     };
 
-    tokio::task::spawn_blocking(trust_store::reload).await?;
-    let reloaded = trust_store::config()?;
+    let shared = connector.clone();
+    tokio::task::spawn_blocking(move || shared.reload()).await?;
+    let reloaded = connector.tls_config()?;
     if Arc::ptr_eq(&config, &reloaded) {
         return Err(explain(refusal));
     }
@@ -164,9 +245,9 @@ impl Connection for Box<dyn Socket> {
 
 /// Opens the connections of a pool.
 #[derive(Clone, Debug)]
-pub(crate) struct Connector;
+pub(crate) struct PoolConnector(pub(crate) Connector);
 
-impl Service<Uri> for Connector {
+impl Service<Uri> for PoolConnector {
     type Response = TokioIo<Box<dyn Socket>>;
     type Error = io::Error;
     type Future = BoxFuture<'static, io::Result<Self::Response>>;
@@ -176,7 +257,8 @@ impl Service<Uri> for Connector {
     }
 
     fn call(&mut self, uri: Uri) -> Self::Future {
-        Box::pin(async move { connect(&address_of(&uri)).await.map(TokioIo::new) })
+        let connector = self.0.clone();
+        Box::pin(async move { connector.connect(&address_of(&uri)).await.map(TokioIo::new) })
     }
 }
 

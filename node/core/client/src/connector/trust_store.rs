@@ -1,14 +1,14 @@
-//! The certificates that all clients of this process trust besides the system's.
+//! The certificates that a connector trusts besides the system's.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use parking_lot::Mutex;
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
 
+use super::Connector;
 use crate::https::certificates;
 use crate::verifier::client_config;
 
@@ -19,17 +19,13 @@ struct Source {
     file: Option<PathBuf>,
 }
 
-struct TrustStore {
+#[derive(Clone, Default)]
+pub(super) struct TrustStore {
     /// The sources by the paths that the caller gave.
     sources: BTreeMap<PathBuf, Source>,
     /// It is built on first use, and again after a change.
     config: Option<Arc<ClientConfig>>,
 }
-
-static STORE: Mutex<TrustStore> = Mutex::new(TrustStore {
-    sources: BTreeMap::new(),
-    config: None,
-});
 
 impl TrustStore {
     fn set(&mut self, path: &Path, source: Source) -> Result<(), String> {
@@ -43,76 +39,88 @@ impl TrustStore {
         }
         Ok(())
     }
+
+    /// The TLS configuration. It is the same `Arc` as long as the certificates don't change.
+    pub(super) fn config(&mut self) -> io::Result<Arc<ClientConfig>> {
+        if let Some(config) = &self.config {
+            return Ok(Arc::clone(config));
+        }
+        let mut trusted = rustls_native_certs::load_native_certs().certs;
+        for source in self.sources.values() {
+            trusted.extend_from_slice(&source.certificates);
+        }
+        let made = client_config(trusted).map_err(io::Error::other)?;
+        Ok(Arc::clone(self.config.insert(Arc::new(made))))
+    }
 }
 
-/// Makes all clients of this process trust the certificates of a PEM file, in addition to the system's. They
-/// replace those of an earlier call with the same path. A certificate that is not a CA's vouches only for
-/// itself. The file is read again whenever a server's certificate is refused.
-///
-/// # Errors
-/// The file can't be read, or holds no valid certificate.
-pub fn trust_ca_file(path: &Path) -> Result<(), String> {
-    let source = Source {
-        certificates: certificates(path)?,
-        file: std::path::absolute(path).ok(),
-    };
-    STORE.lock().set(path, source)
-}
+impl Connector {
+    /// A connector that also trusts the certificates of a PEM file. They replace those of an earlier call with
+    /// the same path. A certificate that is not a CA's vouches only for itself. The file is read again
+    /// whenever a server's certificate is refused.
+    ///
+    /// # Errors
+    /// The file can't be read, or holds no valid certificate.
+    pub fn with_ca_file(&self, path: &Path) -> Result<Self, String> {
+        let source = Source {
+            certificates: certificates(path)?,
+            file: std::path::absolute(path).ok(),
+        };
+        self.with_source(path, source)
+    }
 
-/// Like [`trust_ca_file`], for certificates that were read from a file of another format, which is not read
-/// again.
-///
-/// # Errors
-/// A certificate is invalid.
-pub fn trust(path: &Path, certificates: Vec<CertificateDer<'static>>) -> Result<(), String> {
-    STORE.lock().set(
-        path,
-        Source {
-            certificates,
-            file: None,
-        },
-    )
-}
+    /// Like [`Connector::with_ca_file`], for certificates that were read from a file of another format, which
+    /// is not read again.
+    ///
+    /// # Errors
+    /// A certificate is invalid.
+    #[doc(hidden)]
+    pub fn with_certificates(
+        &self,
+        path: &Path,
+        certificates: Vec<CertificateDer<'static>>,
+    ) -> Result<Self, String> {
+        self.with_source(
+            path,
+            Source {
+                certificates,
+                file: None,
+            },
+        )
+    }
 
-/// Reads the PEM files again. One that is unusable, perhaps because it is being copied, keeps its earlier
-/// certificates.
-pub(super) fn reload() {
-    let sources = STORE.lock().sources.clone();
-    for (path, old) in sources {
-        if let Err(why) = reload_source(&path, &old) {
-            tracing::debug!(why, "can't reload trusted certificates");
+    fn with_source(&self, path: &Path, source: Source) -> Result<Self, String> {
+        let mut settings = self.copy_settings();
+        settings.trust.set(path, source)?;
+        Ok(Self::of(settings))
+    }
+
+    /// Reads the PEM files again. One that is unusable, perhaps because it is being copied, keeps its earlier
+    /// certificates.
+    pub(super) fn reload(&self) {
+        let sources = self.settings.lock().trust.sources.clone();
+        for (path, old) in sources {
+            if let Err(why) = self.reload_source(&path, &old) {
+                tracing::debug!(why, "can't reload trusted certificates");
+            }
         }
     }
-}
 
-fn reload_source(path: &Path, old: &Source) -> Result<(), String> {
-    // Reading a pipe a second time could block for ever.
-    let Some(file) = old.file.as_ref().filter(|file| file.is_file()) else {
-        return Ok(());
-    };
-    let new = Source {
-        certificates: certificates(file)?,
-        file: old.file.clone(),
-    };
+    fn reload_source(&self, path: &Path, old: &Source) -> Result<(), String> {
+        // Reading a pipe a second time could block for ever.
+        let Some(file) = old.file.as_ref().filter(|file| file.is_file()) else {
+            return Ok(());
+        };
+        let new = Source {
+            certificates: certificates(file)?,
+            file: old.file.clone(),
+        };
 
-    let mut store = STORE.lock();
-    // Another thread may have read a newer version meanwhile.
-    if store.sources.get(path) != Some(old) {
-        return Ok(());
+        let store = &mut self.settings.lock().trust;
+        // Another thread may have read a newer version meanwhile.
+        if store.sources.get(path) != Some(old) {
+            return Ok(());
+        }
+        store.set(path, new)
     }
-    store.set(path, new)
-}
-
-/// The TLS configuration. It is the same `Arc` as long as the certificates don't change.
-pub(super) fn config() -> io::Result<Arc<ClientConfig>> {
-    let mut store = STORE.lock();
-    if let Some(config) = &store.config {
-        return Ok(Arc::clone(config));
-    }
-    let mut trusted = rustls_native_certs::load_native_certs().certs;
-    for source in store.sources.values() {
-        trusted.extend_from_slice(&source.certificates);
-    }
-    let made = client_config(trusted).map_err(io::Error::other)?;
-    Ok(Arc::clone(store.config.insert(Arc::new(made))))
 }

@@ -1,6 +1,7 @@
 //! Tests of the client against mock nodes and proxies.
 
 mod certificates;
+mod connectors;
 mod long_reads;
 mod outcomes;
 mod transport;
@@ -12,8 +13,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use phrases::{Says as _, phrase};
 use serde_json::json;
-use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use crate::{ApiRequest, Client, Error};
@@ -49,7 +50,7 @@ async fn mock(respond: impl FnMut(&str) -> Option<String> + Send + 'static) -> M
     (address, requests)
 }
 
-async fn read_request(stream: &mut TcpStream) -> Option<String> {
+async fn read_request(stream: &mut (impl AsyncRead + Unpin)) -> Option<String> {
     let (mut stream, mut head) = (BufReader::new(stream), String::new());
     while !head.ends_with("\r\n\r\n") {
         stream.read_line(&mut head).await.ok().filter(|read| *read > 0)?;

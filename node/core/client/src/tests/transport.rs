@@ -236,7 +236,9 @@ async fn a_proxy_with_only_tls_1_2_is_reached() {
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&file, made.cert.pem()).expect("written");
-    crate::trust_ca_file(file.path()).expect("trusted");
+    let connector = crate::Connector::default()
+        .with_ca_file(file.path())
+        .expect("trusted");
     let key = made.signing_key.serialize_der().try_into().expect("a key");
     let config = rustls::ServerConfig::builder_with_provider(crate::https::provider())
         .with_protocol_versions(&[&rustls::version::TLS12])
@@ -249,7 +251,7 @@ async fn a_proxy_with_only_tls_1_2_is_reached() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = format!("https://{}", listener.local_addr().expect("bound"));
     let proxy = async { acceptor.accept(listener.accept().await?.0).await };
-    tokio::try_join!(crate::connect(&address), proxy).expect("a handshake");
+    tokio::try_join!(connector.connect(&address), proxy).expect("a handshake");
 }
 
 #[tokio::test]

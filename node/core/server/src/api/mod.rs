@@ -42,6 +42,7 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use bytes::Bytes;
 use config::Cluster;
+use gridseal_client::Connector;
 use ledger::Action;
 use protocol::Call as _;
 use tokio::time::Instant;
@@ -93,8 +94,8 @@ pub fn requested_action(name: &str, content_type: &str, body: Bytes, epoch_ms: u
     Some(action)
 }
 
-/// Builds the router for all of a node's HTTP routes.
-pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
+/// Builds the router for all of a node's HTTP routes. Some of them call other nodes, with `connector`.
+pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster, connector: Connector) -> Router {
     let limits = Limits {
         body_bytes: cluster.limits.body_bytes,
         batch: cluster.limits.batch,
@@ -108,7 +109,7 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
         frame_budget: MemoryBudget::new(cluster.limits.memory_bytes / 4),
         reads: ReadLimiter::default(),
         metrics: Arc::new(Metrics::new()),
-        cluster_nodes: Arc::new(ClusterNodes::new(cluster)),
+        cluster_nodes: Arc::new(ClusterNodes::new(cluster, connector)),
     };
     Router::new()
         .route("/", get(web_page::index))

@@ -23,6 +23,7 @@ use causes::Message;
 use config::Cluster;
 use ed25519_dalek::SigningKey;
 use futures::future::LocalBoxFuture;
+use gridseal_client::Connector;
 use ledger::log::generation::Lineage;
 use ledger::{Genesis, NodeId};
 use raft::Disk;
@@ -87,6 +88,8 @@ pub struct NodeOptions {
     pub local_users: Option<Arc<dyn LocalUsers>>,
     /// Is told how far the node has got with each block.
     pub seal_observer: SealObserver,
+    /// How it reaches the other nodes' APIs.
+    pub connector: Connector,
 }
 
 /// A running node.
@@ -114,6 +117,7 @@ pub fn start(
         encryption,
         local_users,
         seal_observer,
+        connector,
     } = options;
 
     Box::pin(async move {
@@ -130,7 +134,7 @@ pub fn start(
 
         let serving = async {
             replication::record_disk(&setup, &state, &replica).await;
-            services::start(&setup, &state, running, local_users).await
+            services::start(&setup, &state, running, local_users, connector).await
         };
         // On a slow disk, the remaining steps would keep a node alive long after its replica has failed.
         let node = tokio::select! {

@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
+use gridseal_client::Connector;
 use ledger::PublicKey;
 use raft::Replica;
 use tokio::sync::{mpsc, watch};
@@ -32,6 +33,7 @@ pub(super) async fn start(
     state: &SharedState,
     replication: Replication,
     local_users: Option<Arc<dyn LocalUsers>>,
+    connector: Connector,
 ) -> Result<Node, StartError> {
     let config = &setup.config;
     let supervisor = state.supervisor.clone();
@@ -85,7 +87,7 @@ pub(super) async fn start(
     });
 
     let api_addr = listener.addr();
-    let app = api::router(Arc::new(backend.clone()), &config.cluster);
+    let app = api::router(Arc::new(backend.clone()), &config.cluster, connector);
     let http = supervisor.spawn(
         "HTTP server",
         http_server::serve(listener, app, supervisor.stopping()),

@@ -7,6 +7,7 @@ use std::time::Duration;
 use ::causes::{Accepted, Failure, Report, complete};
 use clap::Args;
 use community::{Invoice, Month};
+use gridseal_client::Connector;
 use ledger::Role;
 use operation::apply;
 use operation::bill::documents::{write_draft, write_recorded};
@@ -84,9 +85,9 @@ struct Remarks {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         tokio::select! {
-            outcome = self.bill() => outcome,
+            outcome = self.bill(connector) => outcome,
             // Dropping the other branch removes its unfinished files.
             _ = tokio::signal::ctrl_c() => Err(Failure::Unavailable(
                 "interrupted; repeat the command, which never bills a month twice".to_owned(),
@@ -94,13 +95,13 @@ impl Command {
         }
     }
 
-    async fn bill(&self) -> Result<(), Failure> {
+    async fn bill(&self, connector: &Connector) -> Result<(), Failure> {
         let role = if self.is_final {
             Role::Operator
         } else {
             Role::Reader
         };
-        let session = self.target.open(&self.file, role).await?;
+        let session = self.target.open(&self.file, role, connector).await?;
         let mut requests = Requests::new(&session, self.month);
         let mut folder = self.out.join(self.month.to_string());
         match requests.recorded().await? {

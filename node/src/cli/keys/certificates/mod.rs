@@ -10,6 +10,7 @@ use admin::{cluster_file, local_nodes};
 use causes::{Failure, at, printed};
 use clap::Args;
 use config::identity;
+use gridseal_client::Connector;
 use ledger::NodeId;
 use server::base::seams::{Clock as _, SystemClock};
 use terminal::outln;
@@ -59,7 +60,7 @@ impl Certificates {
         written_paths(&self.place)
     }
 
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let data = &self.place.data;
         let genesis = identity::load_genesis(data)?;
         if genesis.is_joint() {
@@ -83,9 +84,8 @@ impl Certificates {
 
         let mut running_rules = Vec::new();
         if Rollout::of(&files)? == Rollout::DependsOnRelease {
-            // This also makes the calls trust the file's CA.
-            let (cluster, _) = cluster_paths::of(&self.place)?;
-            let running = local_nodes::running(&cluster, &genesis).await?;
+            let found = cluster_paths::of(&self.place, connector)?;
+            let running = local_nodes::running(&found.cluster, &genesis, &found.connector).await?;
             running_rules.extend(running.values().map(|status| status.rules.newest));
         }
 

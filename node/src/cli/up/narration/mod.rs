@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use config::{Cluster, identity};
 use futures::future::join_all;
-use gridseal_client::{Client, Error};
+use gridseal_client::{Client, Connector, Error};
 use local_cluster::{FaultController, Imminent};
 use protocol::request::cluster;
 use protocol::response::books::audit::Block;
@@ -43,8 +43,8 @@ pub(super) struct Narrator {
 }
 
 /// Outside a development cluster, listing blocks takes a known key. A node's own will do, and reads no asset.
-fn client_of(cluster: &Cluster, data: &Path) -> Client {
-    let client = Client::new(cluster.nodes.iter().map(|node| node.api.clone()), TIMEOUT);
+fn client_of(cluster: &Cluster, data: &Path, connector: &Connector) -> Client {
+    let client = connector.client(cluster.nodes.iter().map(|node| node.api.clone()), TIMEOUT);
     if cluster.development {
         return client;
     }
@@ -61,9 +61,14 @@ fn client_of(cluster: &Cluster, data: &Path) -> Client {
 
 impl Narrator {
     /// Notes the cluster's present state, so that all later changes are reported.
-    pub(super) async fn new(cluster: &Cluster, data: &Path, faults: &FaultController) -> Narrator {
+    pub(super) async fn new(
+        cluster: &Cluster,
+        data: &Path,
+        faults: &FaultController,
+        connector: &Connector,
+    ) -> Narrator {
         let mut narrator = Narrator {
-            client: client_of(cluster, data),
+            client: client_of(cluster, data, connector),
             ids: cluster.nodes.iter().map(|node| node.id).collect(),
             faults: faults.clone(),
             imminent: faults.observe(),

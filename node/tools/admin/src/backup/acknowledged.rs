@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use config::Cluster;
 use futures::future::select_ok;
-use gridseal_client::Client;
+use gridseal_client::Connector;
 use ledger::log::generation::Lineage;
 use ledger::{Genesis, NodeId};
 use protocol::request;
@@ -40,6 +40,7 @@ impl Acknowledged {
         genesis: &Genesis,
         lineage: &Lineage,
         running: &BTreeMap<NodeId, Status>,
+        connector: &Connector,
     ) -> Result<Acknowledged, String> {
         if running.is_empty() {
             let end = end_of_all_logs(cluster, data, genesis, lineage).await;
@@ -52,7 +53,7 @@ impl Acknowledged {
         let apis = dial_out::callable_apis(cluster);
         let asked = apis
             .iter()
-            .map(|api| Box::pin(async { status_after_read(api).await.filter(is_ours).ok_or(()) }));
+            .map(|api| Box::pin(async { status_after_read(api, connector).await.filter(is_ours).ok_or(()) }));
         let Ok(Ok((confirmed, _))) = timeout(TIMEOUT, select_ok(asked)).await else {
             return Err(format!(
                 "no majority of the nodes of {} answers for generation {}",
@@ -88,8 +89,8 @@ impl Acknowledged {
 
 /// A node's status after a linearizable read. A status alone proves nothing: a node that was just cut off
 /// still looks healthy.
-async fn status_after_read(api: &str) -> Option<Status> {
-    let client = Client::new([api.to_owned()], TIMEOUT);
+async fn status_after_read(api: &str, connector: &Connector) -> Option<Status> {
+    let client = connector.client([api.to_owned()], TIMEOUT);
     client.fetch(0, &request::cluster::Voters::new()).await.ok()?;
     client.fetch(0, &request::cluster::Status::new()).await.ok()
 }

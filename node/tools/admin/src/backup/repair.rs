@@ -9,7 +9,7 @@ use calls::poll::Poll;
 use causes::Failure;
 use config::identity;
 use ed25519_dalek::SigningKey;
-use gridseal_client::Client;
+use gridseal_client::Connector;
 use ledger::crypto::jws::base64url;
 use ledger::{Digest, NodeId};
 use protocol::response::node::status::Status;
@@ -33,6 +33,8 @@ pub struct Repairer<'a> {
     pub api: Option<&'a str>,
     /// `None` if it doesn't run.
     pub status: Option<&'a Status>,
+    /// How it is reached.
+    pub connector: &'a Connector,
 }
 
 impl Repairer<'_> {
@@ -70,7 +72,7 @@ impl Repairer<'_> {
         let (Some(api), Some(status)) = (self.api, self.status) else {
             return Err(Failure::Unavailable("it doesn't respond".to_owned()));
         };
-        let client = Client::new([api.to_owned()], TIMEOUT);
+        let client = self.connector.client([api.to_owned()], TIMEOUT);
         let key = self.key_in_use(status)?;
         let task = AdminTask::Repair {
             file: Digest(file.digest),

@@ -5,12 +5,11 @@ mod own_node;
 pub mod running_up;
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use causes::{Failure, printed};
-use config::{Cluster, Tls, identity};
+use config::{Cluster, Tls};
 use formatting::shell_word as quoted;
-use gridseal_client::trust_ca_file;
+use gridseal_client::Connector;
 use terminal::errln;
 
 use self::running_up::{Announcement, RunningUp};
@@ -20,46 +19,58 @@ pub const HERE: &str = "cluster.toml";
 /// The default data directory.
 pub const DATA: &str = "data";
 
-/// Whether this process has read the file of a production cluster.
-static HAS_READ_PRODUCTION: AtomicBool = AtomicBool::new(false);
-
-/// Whether the command's cluster file, or the genesis in this directory, is a production cluster's.
-pub(crate) fn is_production() -> bool {
-    HAS_READ_PRODUCTION.load(Ordering::Relaxed)
-        || identity::load_genesis(Path::new(DATA)).is_ok_and(|genesis| !genesis.development)
+/// A cluster file, and how to reach its nodes.
+#[derive(Debug)]
+pub struct Found {
+    /// What the file says.
+    pub cluster: Cluster,
+    /// `None` for the built-in one.
+    pub file: Option<PathBuf>,
+    /// The caller's connector, which now also trusts the CA that the file names, sends plain text if the file
+    /// accepts that, and reaches the party's own node where it listens.
+    pub connector: Connector,
 }
 
-/// The cluster file of the command line, else `./cluster.toml`, else the built-in one. The path is `None` for
-/// the built-in one. From then on, clients trust the CA that the file names, send plain text if the file
-/// accepts that, and also reach the party's own node where it listens.
-pub fn find(named: Option<&Path>) -> Result<(Cluster, Option<PathBuf>), Failure> {
-    find_with_data(named, Path::new(DATA))
+/// The cluster file of the command line, else `./cluster.toml`, else the built-in one.
+pub fn find(named: Option<&Path>, connector: &Connector) -> Result<Found, Failure> {
+    find_with_data(named, Path::new(DATA), connector)
 }
 
 /// [`find`] for a party whose data directory is `data`, or else the default one beside the cluster file.
-pub fn find_with_data(named: Option<&Path>, data: &Path) -> Result<(Cluster, Option<PathBuf>), Failure> {
+pub fn find_with_data(named: Option<&Path>, data: &Path, connector: &Connector) -> Result<Found, Failure> {
     let here = Path::new(HERE);
     let Some(path) = named.or(here.exists().then_some(here)) else {
-        return Ok((Cluster::shipped(), None));
+        return Ok(Found {
+            cluster: Cluster::shipped(),
+            file: None,
+            connector: connector.clone(),
+        });
     };
     let cluster = Cluster::read(path)?;
     let tls = Tls::read(path)?;
-    HAS_READ_PRODUCTION.fetch_or(!cluster.development, Ordering::Relaxed);
+
+    let data_dirs = [data, &path.with_file_name(DATA)];
+    let mut connector = own_node::reach_directly(connector, &cluster, &tls, &data_dirs);
     if cluster.accepts_plain_text() {
-        gridseal_client::accept_plain_text();
+        connector = connector.with_plain_text();
     }
-    own_node::reach_directly(&cluster, &tls, &[data, &path.with_file_name(DATA)]);
     if let Some(ca) = tls.ca {
-        trust_ca_file(&ca).map_err(|why| Failure::Usage(format!("{}: tls.ca: {why}", cluster.source)))?;
+        let unusable = |why| Failure::Usage(format!("{}: tls.ca: {why}", cluster.source));
+        connector = connector.with_ca_file(&ca).map_err(unusable)?;
     }
-    Ok((cluster, Some(path.to_owned())))
+
+    Ok(Found {
+        cluster,
+        file: Some(path.to_owned()),
+        connector,
+    })
 }
 
 /// Like [`find`], for a command that only calls nodes. By default it calls those of the `up` that runs in
 /// this directory.
-pub fn for_calls(named: Option<&Path>) -> Result<Cluster, Failure> {
+pub fn for_calls(named: Option<&Path>, connector: &Connector) -> Result<Found, Failure> {
     let file = named.map(Path::to_owned).or_else(|| running_up()?.cluster);
-    Ok(find(file.as_deref())?.0)
+    find(file.as_deref(), connector)
 }
 
 /// Warns if a command works on the default data directory, although the other commands here go to a cluster

@@ -7,13 +7,21 @@ use std::path::Path;
 use config::identity::host_certificate::generated_files;
 use config::identity::node_key_path;
 use config::{Cluster, Member, Tls, split_scheme};
-use gridseal_client::set_listening_addresses;
+use gridseal_client::Connector;
 
-/// Makes this process's clients also try the listening addresses of this host's node. Its key is in the first
-/// of these data directories that has any node's.
-pub(crate) fn reach_directly(cluster: &Cluster, tls: &Tls, data_dirs: &[&Path]) {
-    if let Some(node) = own_node(cluster, tls, data_dirs) {
-        set_listening_addresses(split_scheme(&node.api).1, listening_addresses(node));
+/// A connector that also tries the listening addresses of this host's node. Its key is in the first of these
+/// data directories that has any node's.
+pub(crate) fn reach_directly(
+    connector: &Connector,
+    cluster: &Cluster,
+    tls: &Tls,
+    data_dirs: &[&Path],
+) -> Connector {
+    match own_node(cluster, tls, data_dirs) {
+        Some(node) => {
+            connector.with_listening_addresses(split_scheme(&node.api).1, listening_addresses(node))
+        }
+        None => connector.clone(),
     }
 }
 

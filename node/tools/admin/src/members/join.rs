@@ -14,8 +14,8 @@ use causes::{Command, Failure, at, printed};
 use config::identity::card::{SignedCard, cluster_file_head};
 use config::identity::{self, key_x};
 use futures::future::join_all;
-use gridseal_client::Client;
 use gridseal_client::address::is_dial_out;
+use gridseal_client::{Client, Connector};
 use ledger::{Genesis, NodeId, PublicKey};
 use protocol::request::cluster;
 use protocol::response::node::status::{Status, TimingSettings};
@@ -46,6 +46,15 @@ pub struct Joining<'a> {
     pub data: &'a Path,
     /// The cluster file to write or update.
     pub cluster_file: &'a Path,
+    /// What it trusts besides the cards and that file.
+    pub connector: &'a Connector,
+}
+
+/// What the party knows of the cluster without the cards.
+struct Known {
+    /// Cards without a certificate rely on the CA that this trusts.
+    connector: Connector,
+    has_production_file: bool,
 }
 
 impl Joining<'_> {
@@ -68,15 +77,10 @@ impl Joining<'_> {
         let key_path = cards::node_key(data)
             .ok_or_else(|| at(data)(format!("has no node's key; first run `{}`", printed("keys card"))))?;
         let (own, others) = self.read_cards(data, identity::public(&identity::read_key(&key_path)?))?;
-        if self.cluster_file.exists() {
-            // Cards without a certificate rely on the CA that this file names.
-            cluster_file::find(Some(self.cluster_file))?;
-        }
+        let known = self.known()?;
         let reachable = reachable(&others)?;
-        let genesis = fetch_genesis(&reachable, fingerprint).await?;
-        let statuses = ask_founders(&reachable, &genesis).await?;
-        // From here on only the files count, so that the running node can stop trusting a removed member.
-        gridseal_client::trust(Path::new(TRUST_SOURCE), Vec::new()).map_err(Failure::Usage)?;
+        let genesis = fetch_genesis(&known, &reachable, fingerprint).await?;
+        let statuses = ask_founders(&known, &reachable, &genesis).await?;
         let mut members = BTreeMap::new();
         for status in &statuses {
             members = identify(status, &own, &others)?;
@@ -133,6 +137,21 @@ impl Joining<'_> {
         Ok(())
     }
 
+    fn known(&self) -> Result<Known, Failure> {
+        if !self.cluster_file.exists() {
+            return Ok(Known {
+                connector: self.connector.clone(),
+                has_production_file: false,
+            });
+        }
+
+        let found = cluster_file::find(Some(self.cluster_file), self.connector)?;
+        Ok(Known {
+            connector: found.connector,
+            has_production_file: !found.cluster.development,
+        })
+    }
+
     fn fingerprint(&self) -> Result<[u8; 32], Failure> {
         let digits: String = self.fingerprint.concat().split_whitespace().collect();
         let bytes = hex::decode(&digits).ok().and_then(|bytes| bytes.try_into().ok());
@@ -180,19 +199,30 @@ fn reachable(cards: &[CardFile]) -> Result<Vec<&SignedCard>, Failure> {
 }
 
 /// A client of these cards' nodes, which trusts no other card's certificate.
-async fn connect(cards: &[&SignedCard]) -> Result<Client, Failure> {
+async fn connect(known: &Known, cards: &[&SignedCard]) -> Result<Client, Failure> {
     let certificates = cards
         .iter()
         .filter_map(|signed| Some(signed.certificate.as_ref()?.der().clone()));
-    gridseal_client::trust(Path::new(TRUST_SOURCE), certificates.collect()).map_err(Failure::Usage)?;
-    let nodes = Vec::from_iter(cards.iter().map(|signed| signed.card.api.clone()));
+    let connector = known
+        .connector
+        .with_certificates(Path::new(TRUST_SOURCE), certificates.collect());
+    let nodes = reachability::Nodes {
+        addresses: Vec::from_iter(cards.iter().map(|signed| signed.card.api.clone())),
+        connector: connector.map_err(Failure::Usage)?,
+        has_production_file: known.has_production_file,
+    };
+
     reachability::check_listening(&nodes).await?;
-    Ok(Client::new(nodes, TIMEOUT))
+    Ok(nodes.client(TIMEOUT))
 }
 
 /// The genesis with this fingerprint, from any node that has it.
-async fn fetch_genesis(cards: &[&SignedCard], fingerprint: [u8; 32]) -> Result<Genesis, Failure> {
-    let client = connect(cards).await?;
+async fn fetch_genesis(
+    known: &Known,
+    cards: &[&SignedCard],
+    fingerprint: [u8; 32],
+) -> Result<Genesis, Failure> {
+    let client = connect(known, cards).await?;
     let mut differs = false;
     let mut errors = Vec::new();
     for response in client.fetch_local_all(&cluster::Genesis::new()).await? {
@@ -222,7 +252,11 @@ async fn fetch_genesis(cards: &[&SignedCard], fingerprint: [u8; 32]) -> Result<G
 }
 
 /// The up-to-date statuses of the nodes whose cards are signed with a founder's key.
-async fn ask_founders(cards: &[&SignedCard], genesis: &Genesis) -> Result<Vec<Status>, Failure> {
+async fn ask_founders(
+    known: &Known,
+    cards: &[&SignedCard],
+    genesis: &Genesis,
+) -> Result<Vec<Status>, Failure> {
     let is_founders = |signed: &&SignedCard| {
         genesis.admins.contains(&signed.card.admin_key)
             || genesis.nodes.iter().any(|(_, key)| *key == signed.card.node_key)
@@ -235,7 +269,7 @@ async fn ask_founders(cards: &[&SignedCard], genesis: &Genesis) -> Result<Vec<St
                 .to_owned(),
         ));
     }
-    let client = connect(&founders).await?;
+    let client = connect(known, &founders).await?;
     leader::wait_within(&client, TIMEOUT).await?;
     let views = Vec::from_iter(leader::views(&client).await?.into_iter().flatten());
     let confirmed = join_all(

@@ -7,13 +7,13 @@ use std::path::Path;
 use ::causes::{Failure, Report};
 use config::identity::host_certificate::generated_files;
 use config::{Cluster, Member, PeerTlsMode, Tls};
+use gridseal_client::Connector;
 use gridseal_client::address::is_loopback;
-use gridseal_client::may_send_token;
 use terminal::causes;
 
 /// Stops a command with a key or a token unless it can call at least one of these nodes.
-pub fn check_token(nodes: &[String]) -> Result<(), Failure> {
-    if nodes.is_empty() || nodes.iter().any(|node| may_send_token(node)) {
+pub fn check_token(nodes: &[String], connector: &Connector) -> Result<(), Failure> {
+    if nodes.is_empty() || nodes.iter().any(|node| connector.may_send_token(node)) {
         return Ok(());
     }
 

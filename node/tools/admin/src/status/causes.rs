@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use causes::{Command, Failure, Message, message};
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::{ApiRequest, Connector};
 use ledger::{ClusterId, NodeId};
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
@@ -73,9 +73,9 @@ impl Causes {
 
     /// Asks a node for the injected faults. Only `gridseal up` injects any, and only a client on its machine
     /// may ask.
-    pub async fn ask_for_faults(&mut self, address: &str) {
+    pub async fn ask_for_faults(&mut self, address: &str, connector: &Connector) {
         if is_loopback(address) {
-            let client = Client::new([address.to_owned()], TIMEOUT);
+            let client = connector.client([address.to_owned()], TIMEOUT);
             if let Ok(Ok(Ok(response))) =
                 timeout(TIMEOUT, client.request(0, &ApiRequest::get("/api/break"))).await
             {

@@ -123,7 +123,7 @@ async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Caus
         // A node that has seen the elections has also seen the faults of that time.
         let responding = reports.iter().filter(|report| report.own_status().is_some());
         if let Some(report) = responding.max_by_key(|report| Some(report.own_status()?.recent_elections)) {
-            causes.ask_for_faults(&report.address).await;
+            causes.ask_for_faults(&report.address, client.connector()).await;
         }
         let answered = statuses(&reports);
         let cut_off = causes.cut_off(&answered);

@@ -161,7 +161,7 @@ impl<'a> StreetMarket<'a> {
             let unsealed = fills.iter().filter(|fill| !fill.sealed);
             sites.push(Site {
                 node: node.id,
-                client: Client::new([node.api.clone()], epoch),
+                client: client.connector().client([node.api.clone()], epoch),
                 houses,
                 unreported: unsealed.map(|fill| fill.epoch).chain([current + 1]).collect(),
             });

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use config::{Cluster, split_scheme};
 use gridseal_client::address::is_dial_out;
-use gridseal_client::{ApiRequest, ApiResponse, Client};
+use gridseal_client::{ApiRequest, ApiResponse, Client, Connector};
 use ledger::NodeId;
 use parking_lot::Mutex;
 use protocol::response::node::cluster::DialOut;
@@ -24,6 +24,7 @@ const ONLY_NODE: usize = 0;
 pub(crate) struct ClusterNodes {
     /// A client of each node whose address is known.
     clients: Mutex<BTreeMap<NodeId, Arc<Client>>>,
+    connector: Connector,
     /// The host names of the APIs, in a development cluster.
     pub(crate) development_hosts: Option<Vec<String>>,
     /// The timeout for another node's status: [`Self::TIMEOUT`], or longer if the timing is configured for
@@ -50,7 +51,7 @@ impl ClusterNodes {
     /// The longest such timeout. It equals the default election timeout with `network = "wan"`.
     const MAX_TIMEOUT: Duration = Duration::from_millis(2500);
 
-    pub(crate) fn new(cluster: &Cluster) -> ClusterNodes {
+    pub(crate) fn new(cluster: &Cluster, connector: Connector) -> ClusterNodes {
         let hosts = cluster.nodes.iter().map(|node| {
             let (_, authority) = split_scheme(&node.api);
             host_name(authority).to_owned()
@@ -58,11 +59,12 @@ impl ClusterNodes {
         let clients = cluster
             .nodes
             .iter()
-            .map(|node| (node.id, Self::client(&node.api)));
+            .map(|node| (node.id, Self::client(&connector, &node.api)));
         let election_timeout = Duration::from_millis(cluster.timing.election_max_ms);
 
         ClusterNodes {
             clients: Mutex::new(clients.collect()),
+            connector,
             development_hosts: cluster.development.then(|| hosts.collect()),
             timeout: election_timeout.clamp(Self::TIMEOUT, Self::MAX_TIMEOUT),
             cache: tokio::sync::Mutex::new(None),
@@ -70,8 +72,8 @@ impl ClusterNodes {
         }
     }
 
-    fn client(api: &str) -> Arc<Client> {
-        Arc::new(Client::new([api.to_owned()], Self::TIMEOUT))
+    fn client(connector: &Connector, api: &str) -> Arc<Client> {
+        Arc::new(connector.client([api.to_owned()], Self::TIMEOUT))
     }
 
     /// The nodes of the cluster file and all voters, by ascending id. Other nodes than this one are left out
@@ -87,7 +89,7 @@ impl ClusterNodes {
                 .get(id)
                 .is_none_or(|client| client.address(ONLY_NODE) != api)
             {
-                clients.insert(*id, Self::client(api));
+                clients.insert(*id, Self::client(&self.connector, api));
             }
         }
 

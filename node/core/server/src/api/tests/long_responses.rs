@@ -206,7 +206,7 @@ fn without_memory_budget_a_request_waits_and_is_then_told_to_retry() {
     let mut cluster = Cluster::shipped();
     cluster.limits.memory_bytes = 100 << 10;
     let solo = Solo::new();
-    let router = crate::api::router(Arc::clone(&solo), &cluster);
+    let router = crate::api::router(Arc::clone(&solo), &cluster, Default::default());
     let client = Client { router, solo };
     settle(&client, 7, 0..1_000);
     let ask = |path: &str| {

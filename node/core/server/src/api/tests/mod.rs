@@ -241,7 +241,7 @@ impl Client {
         cluster.nodes.truncate(1);
         let solo = Solo::new();
         Client {
-            router: super::router(Arc::clone(&solo), &cluster),
+            router: super::router(Arc::clone(&solo), &cluster, Default::default()),
             solo,
         }
     }

@@ -77,7 +77,7 @@ fn open_within(solo: &Arc<Solo>, limits: Limits) -> DuplexStream {
         backend: Arc::clone(solo) as Arc<dyn Backend>,
         limits,
         metrics: Arc::new(Metrics::new()),
-        cluster_nodes: Arc::new(ClusterNodes::new(&Cluster::shipped())),
+        cluster_nodes: Arc::new(ClusterNodes::new(&Cluster::shipped(), Default::default())),
     };
     tokio::spawn(stream::serve(edge, far));
     near

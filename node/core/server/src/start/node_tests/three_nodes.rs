@@ -348,7 +348,11 @@ pub(super) async fn act(node: &Node, action: Action) -> Receipt {
 
 /// A node's HTTP router.
 pub(super) fn edge(node: &Node) -> axum::Router {
-    crate::api::router(Arc::new(node.backend().clone()), &Cluster::shipped())
+    crate::api::router(
+        Arc::new(node.backend().clone()),
+        &Cluster::shipped(),
+        Default::default(),
+    )
 }
 
 /// Sends a `GET` request and returns the status and the body.

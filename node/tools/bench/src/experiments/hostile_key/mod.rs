@@ -55,7 +55,11 @@ pub(super) async fn run(setup: &Setup, duration: Option<Duration>) -> Result<Fin
     let genesis = identity::load_genesis(&cluster.path("data"))?;
     let client_of = |key| {
         let nodes = (0..cluster.client.len()).map(|node| cluster.client.address(node).to_owned());
-        Client::new(nodes, Duration::from_secs(120)).with_key(key, Some(&genesis))
+        cluster
+            .client
+            .connector()
+            .client(nodes, Duration::from_secs(120))
+            .with_key(key, Some(&genesis))
     };
     let [hostile, other] = [1, 2].map(|n| SigningKey::from_bytes(&[n; 32]));
     let admin = client_of(identity::read_key(&identity::admin_key_path(

@@ -281,7 +281,7 @@ impl Client {
         cluster.nodes.truncate(1);
         let solo = Solo::empty();
         solo.state.lock().is_private = true;
-        let router = crate::api::router(Arc::clone(&solo), &cluster);
+        let router = crate::api::router(Arc::clone(&solo), &cluster, Default::default());
         Client { solo, router }
     }
 
