@@ -140,18 +140,18 @@ fn a_status_without_a_required_field_is_a_problem() {
 }
 
 #[test]
-fn commands_say_that_a_node_before_release_0_12_is_too_old() {
+fn commands_say_that_a_node_before_release_0_13_is_too_old() {
     let keys = Plan::nodes(3).prepare();
     let data = keys.data();
     for command in [&["status"][..], &["member", "list", "--data", &data]] {
-        // Release 0.11.0 lacks only this field.
+        // The status of an older release is valid JSON that lacks a field.
         let script = Script {
             omitted: "last_entry",
             ..Script::default()
         };
         let Output { code, stderr, .. } = script.run(command);
         assert!(
-            code != 0 && stderr.says(phrase!("must run release 0.12.0 or later")),
+            code != 0 && stderr.says(phrase!("must run release 0.13.0 or later")),
             "{command:?}: {code} {stderr}"
         );
     }

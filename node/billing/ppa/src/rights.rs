@@ -39,7 +39,7 @@ impl KeyRights {
 
             let operated = scopes(&rights.grants, &[Role::Operator]);
             found.operated.get_or_insert_default().extend(operated);
-            if is_filtered(&rights) {
+            if rights.filtered {
                 let readable = scopes(&rights.grants, &[Role::Operator, Role::Reader, Role::Auditor]);
                 found.readable.get_or_insert_default().extend(readable);
             }
@@ -66,11 +66,6 @@ impl KeyRights {
     pub fn reads(&self, asset: &str) -> bool {
         covers(self.readable.as_deref(), asset)
     }
-}
-
-/// Whether the client reads only what its roles allow. Nodes of release 0.12.0 report only `joint`.
-pub fn is_filtered(rights: &Rights) -> bool {
-    rights.filtered || rights.joint
 }
 
 fn scopes(grants: &[ListedGrant], roles: &[Role]) -> Vec<Scope> {

@@ -33,7 +33,7 @@
 //!
 //! [`Client::call`] does the same with plain JSON. [`Client::send`] makes one attempt and doesn't parse the
 //! body. [`stream::StreamClient`] pipelines requests without HTTP's overhead. The nodes must run release
-//! 0.12.0 or later.
+//! 0.13.0 or later.
 //!
 //! A write carries the same `Idempotency-Key` to every node, so a retry never applies it twice. A call
 //! retries network failures, timeouts, 408, 429, 503, 504 and a proxy's 5xx. It abandons a silent or unready

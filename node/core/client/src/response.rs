@@ -109,8 +109,7 @@ impl ApiResponse {
         self.body["error"]["message"].as_str().unwrap_or_default()
     }
 
-    /// The refusal's message for the terminal, with its commands as they can be pasted. A node of 0.12.0 lists
-    /// no commands, so its message stays as it is.
+    /// The refusal's message for the terminal, with its commands as they can be pasted.
     #[doc(hidden)]
     #[must_use]
     pub fn printed_message(&self) -> String {

@@ -26,7 +26,7 @@
 //! field: struct literals and exhaustive patterns of responses are not stable. Decoding ignores unknown
 //! fields.
 //!
-//! The types describe nodes of release 0.12.0 or later. A field that was added since then is optional or has
+//! The types describe nodes of release 0.13.0 or later. A field that was added since then is optional or has
 //! a default. Any other missing field is an error, unless it may be null.
 
 #[doc(hidden)]

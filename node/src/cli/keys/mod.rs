@@ -234,7 +234,7 @@ impl Keys {
                 outln!("cluster {} in {}", genesis.cluster(), data.display());
                 Ok(())
             }
-            Action::Certificates(certificates) => certificates.run().await,
+            Action::Certificates(certificates) => certificates.run(),
             Action::Show(show) => show.run(),
             Action::Voters(voters) => voters.run().await,
             Action::Card(card) => card.run(),

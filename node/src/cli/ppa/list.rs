@@ -13,7 +13,6 @@ use ppa::calendar::Calendar;
 use ppa::generated::{Origin, UNLIMITED};
 use ppa::merit_order::{later_orders, ranked};
 use ppa::pool::{self, Sharing};
-use ppa::rights;
 use ppa::waiting::{self, Kind, Waiting};
 use ppa::wording::names;
 use proofs::table;
@@ -89,7 +88,7 @@ impl List {
             ppas.retain(|ppa| Origin::of(ppa).is_none());
         }
 
-        let is_private = rights::is_filtered(&client.fetch(0, &access::List::new().limit(1)).await?);
+        let is_private = client.fetch(0, &access::List::new().limit(1)).await?.filtered;
         if all.is_empty() && is_private {
             say(
                 "Your key may read no PPA here. That takes the role operator, reader or auditor on its seller or buyer.",

@@ -101,11 +101,6 @@ pub async fn seal_epochs(
 /// The next epochs that need a seal because of a lifetime cap. The request then continues after them.
 pub async fn next_due_for_caps(client: &Client, request: &mut DueForCaps) -> Result<Vec<u64>, Failure> {
     let response = client.call(0, &ApiRequest::of(&*request)).await?;
-    // A node of 0.12.0 lacks the action, and so its cluster has no such caps.
-    if response.code() == "unknown_action" {
-        return Ok(Vec::new());
-    }
-
     let epochs: Vec<u64> = response.parse(DueForCaps::NAME)?;
     request.after = epochs.last().copied();
     Ok(epochs)

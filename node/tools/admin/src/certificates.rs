@@ -15,44 +15,25 @@ use crate::plain_text;
 /// A certificate is renewed this long before it expires, which is well before `gridseal status` warns.
 const RENEW_WITHIN_MS: u64 = 60 * 86_400_000;
 
-/// The rules that came with the first release whose nodes require TLS by default.
-const TLS_BY_DEFAULT_RULES: u32 = 6;
-
-/// What a cluster's files tell of its need for `peers = "preferred"`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Rollout {
-    /// The nodes have TLS off, or can only be of a release that had it off by default.
-    Needed,
-    /// The nodes use TLS, or needn't.
-    Needless,
-    /// The file names no mode, and others provide the certificates. Release 0.12.0 then has TLS off, and later
-    /// ones require it.
-    DependsOnRelease,
-}
-
-impl Rollout {
-    /// Reads it from the files, without calling a node.
-    pub fn of(files: &MemberFiles) -> Result<Rollout, Failure> {
-        // Where plain text is accepted, the mode is the operator's choice, and nothing would end `preferred`.
-        let cluster = files.cluster()?;
-        if cluster.remote_peer().is_none() || cluster.accepts_plain_text() {
-            return Ok(Rollout::Needless);
-        }
-
-        let tls = files.tls()?;
-        let serves_plain_http = |node: &Member| {
-            let has_https = split_scheme(&node.api).0 || tls.https.contains_key(&node.id);
-            !has_https && plain_text::needs_https(&cluster, node)
-        };
-        Ok(match tls.peers {
-            Some(PeerTlsMode::Off) => Rollout::Needed,
-            Some(_) => Rollout::Needless,
-            None if files.has_node_certificates()? => Rollout::Needless,
-            // No node that requires TLS by default starts with such a file.
-            None if cluster.nodes.iter().all(serves_plain_http) => Rollout::Needed,
-            None => Rollout::DependsOnRelease,
-        })
+/// Whether the nodes may be running without TLS between hosts, so that the change needs `peers = "preferred"`.
+fn needs_rollout(files: &MemberFiles) -> Result<bool, Failure> {
+    // Where plain text is accepted, the mode is the operator's choice, and nothing would end `preferred`.
+    let cluster = files.cluster()?;
+    if cluster.remote_peer().is_none() || cluster.accepts_plain_text() {
+        return Ok(false);
     }
+
+    let tls = files.tls()?;
+    if let Some(mode) = tls.peers {
+        return Ok(mode == PeerTlsMode::Off);
+    }
+
+    // Without a mode, nodes require TLS. But none of them starts with a file in which all serve plain HTTP.
+    let serves_plain_http = |node: &Member| {
+        let has_https = split_scheme(&node.api).0 || tls.https.contains_key(&node.id);
+        !has_https && plain_text::needs_https(&cluster, node)
+    };
+    Ok(!files.has_node_certificates()? && cluster.nodes.iter().all(serves_plain_http))
 }
 
 /// The changes to a cluster's files. Nothing is stored before [`Plan::write`].
@@ -110,20 +91,14 @@ impl Plan {
     }
 
     /// The plan for a cluster whose nodes may be running. Those in `renewed` get a new certificate in any
-    /// case. `running_rules` has the newest rules that each responding node knows, and matters only for
-    /// [`Rollout::DependsOnRelease`].
+    /// case.
     pub fn of_running_cluster(
         files: MemberFiles,
         data: &Path,
         renewed: &[NodeId],
-        running_rules: &[u32],
         now: Timestamp,
     ) -> Result<Plan, Failure> {
-        let begins_rollout = match Rollout::of(&files)? {
-            Rollout::Needed => true,
-            Rollout::Needless => false,
-            Rollout::DependsOnRelease => running_rules.iter().any(|rules| *rules < TLS_BY_DEFAULT_RULES),
-        };
+        let begins_rollout = needs_rollout(&files)?;
 
         let mut plan = Plan::new(files, data, renewed, now)?;
         if begins_rollout {
@@ -248,7 +223,7 @@ mod tests {
 
         fn plan(&self, day: u64, renewed: &[NodeId]) -> Result<Plan, Failure> {
             let now = Timestamp::ZERO.plus((20_000 + day) * DAY_MS);
-            Plan::of_running_cluster(MemberFiles::read(&self.file())?, self.0.path(), renewed, &[], now)
+            Plan::of_running_cluster(MemberFiles::read(&self.file())?, self.0.path(), renewed, now)
         }
 
         /// Runs the command on this day, and returns the nodes that have a new certificate.
@@ -326,9 +301,8 @@ mod tests {
         }
     }
 
-    /// Asserts the mode that clusters with others' certificates get while nodes with these rules respond.
-    #[track_caller]
-    fn assert_mode_with_other_certificates(running_rules: &[u32], expected: Option<PeerTlsMode>) {
+    #[test]
+    fn a_proxy_or_own_certificates_do_not_weaken_required_tls() {
         let node = "[[node]]\nid = 1\napi = 'https://a.example:443'\npeer = 'a.example:4000'\n";
         let behind_proxy = format!("{node}bind_api = '127.0.0.1:3000'\n");
         let with_own = format!("{node}https_cert = 'a.pem'\nhttps_key = 'a.key'\n");
@@ -336,25 +310,9 @@ mod tests {
 
         for text in [behind_proxy, with_own, with_added_node] {
             let admin = Admin::with(&text);
-            let files = MemberFiles::read(&admin.file()).expect("valid");
-            assert_eq!(Rollout::of(&files).expect("valid"), Rollout::DependsOnRelease);
-
-            let now = Timestamp::ZERO.plus(20_000 * DAY_MS);
-            let plan = Plan::of_running_cluster(files, admin.0.path(), &[], running_rules, now);
-            plan.expect("a plan").write().expect("written");
-            assert_eq!(admin.peers(), expected, "{text}");
+            admin.run(0, &[]);
+            assert_eq!(admin.peers(), None, "{text}");
         }
-    }
-
-    #[test]
-    fn a_proxy_or_own_certificates_do_not_weaken_required_tls() {
-        assert_mode_with_other_certificates(&[6, 6], None);
-        assert_mode_with_other_certificates(&[], None);
-    }
-
-    #[test]
-    fn a_proxy_or_own_certificates_get_preferred_while_a_node_of_0_12_runs() {
-        assert_mode_with_other_certificates(&[6, 5], Some(PeerTlsMode::Preferred));
     }
 
     #[test]

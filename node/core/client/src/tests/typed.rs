@@ -43,7 +43,7 @@ async fn an_unexpected_body_is_an_error_that_names_the_field() {
 #[tokio::test]
 async fn a_response_that_lacks_a_field_names_the_oldest_supported_release() {
     let read = client(reply("200 OK", "{}")).await.fetch(0, &Status::new()).await;
-    assert!(matches!(read, Err(Error::Impossible(why)) if why.says_last(phrase!("release 0.12.0 or later"))));
+    assert!(matches!(read, Err(Error::Impossible(why)) if why.says_last(phrase!("release 0.13.0 or later"))));
 }
 
 #[tokio::test]

@@ -8,4 +8,4 @@ pub use scalars::{Hex, Object, Sum, Text};
 
 /// The oldest release whose nodes send the responses that these types describe.
 #[doc(hidden)]
-pub const OLDEST_RELEASE: &str = "0.12.0";
+pub const OLDEST_RELEASE: &str = "0.13.0";

@@ -206,12 +206,6 @@ impl Command {
         found: &[Report],
     ) -> Result<BillingRun, Failure> {
         let not_billed = format!("{}: {} was not billed", self.file.display(), self.month);
-        if run.causes.is_none() {
-            return Err(Failure::Refused(format!(
-                "{not_billed}: the node runs an earlier release, which doesn't check a run. Name an upgraded one with --node"
-            )));
-        }
-
         let accepted = self.accepted();
         let open = accepted.open(found);
         if !open.is_empty() {

@@ -4,9 +4,9 @@ mod wording;
 
 use std::path::{Path, PathBuf};
 
-use admin::certificates::{Plan, Rollout};
+use admin::certificates::Plan;
+use admin::cluster_file;
 use admin::member_files::{self, MemberFiles};
-use admin::{cluster_file, local_nodes};
 use causes::{Failure, at, printed};
 use clap::Args;
 use config::identity;
@@ -59,7 +59,7 @@ impl Certificates {
         written_paths(&self.place)
     }
 
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) fn run(self) -> Result<(), Failure> {
         let data = &self.place.data;
         let genesis = identity::load_genesis(data)?;
         if genesis.is_joint() {
@@ -81,15 +81,7 @@ impl Certificates {
             renewed.extend(cluster.nodes.iter().map(|node| node.id));
         }
 
-        let mut running_rules = Vec::new();
-        if Rollout::of(&files)? == Rollout::DependsOnRelease {
-            // This also makes the calls trust the file's CA.
-            let (cluster, _) = cluster_paths::of(&self.place)?;
-            let running = local_nodes::running(&cluster, &genesis).await?;
-            running_rules.extend(running.values().map(|status| status.rules.newest));
-        }
-
-        let plan = Plan::of_running_cluster(files, data, &renewed, &running_rules, SystemClock.now())?;
+        let plan = Plan::of_running_cluster(files, data, &renewed, SystemClock.now())?;
         plan.write()?;
         outln!("{}", wording::updated(&plan, &file)?);
         Ok(())

@@ -85,7 +85,7 @@ mod tests {
     fn status(node: usize, clocks_ms: [i64; 3], read: &[usize]) -> Status {
         let member = |other: &usize| {
             let ahead_ms = clocks_ms[other - 1] - clocks_ms[node - 1];
-            json!({"node": other, "key": "k", "peer": null, "unreachable": null, "clock_ahead_ms": ahead_ms})
+            json!({"node": other, "key": "k", "peer": null, "too_old": false, "unreachable": null, "clock_ahead_ms": ahead_ms})
         };
         let time = json!({"lag_ms": clocks_ms[node - 1], "skew_ms": 0, "jump_blocked_by": []});
         example_status(

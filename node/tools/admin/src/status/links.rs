@@ -154,7 +154,7 @@ mod tests {
     use crate::status::example_status;
 
     fn status(elections: u64, round_trip: u64) -> Status {
-        let member = |node: u64, round_trip: Option<u64>, unreachable: Option<&str>| json!({"node": node, "key": "k", "peer": null, "round_trip_ms": round_trip, "unreachable": unreachable});
+        let member = |node: u64, round_trip: Option<u64>, unreachable: Option<&str>| json!({"node": node, "key": "k", "peer": null, "too_old": false, "round_trip_ms": round_trip, "unreachable": unreachable});
         example_status(&json!({
             "voters": [1, 2, 4], "learners": [5], "recent_elections": elections,
             "timing": {"heartbeat_ms": 100, "election_min_ms": 300, "election_max_ms": 400},

@@ -322,7 +322,7 @@ fn skew(status: &Status) -> Option<Problem> {
 }
 
 fn old_release(node: u64) -> Problem {
-    let what = "runs a release older than 0.12.0, and stops at the first log entry that it can't read";
+    let what = "runs a release older than 0.13.0, and stops at the first log entry that it can't read";
     let remedy = "install this release on it and start it again; it keeps its data";
     Problem::new(node, Failure::Refused, what, remedy)
 }
@@ -445,7 +445,7 @@ mod tests {
 
     fn healthy() -> Vec<Value> {
         let members: Vec<Value> = (1..=3)
-            .map(|node| json!({"node": node, "key": format!("k{node}"), "peer": null, "unreachable": null}))
+            .map(|node| json!({"node": node, "key": format!("k{node}"), "peer": null, "too_old": false, "unreachable": null}))
             .collect();
         let status = |node: u64| {
             json!({

@@ -39,7 +39,7 @@ mod tests {
 
     #[test]
     fn preferred_is_a_problem_only_once_every_peer_has_answered_with_tls() {
-        let member = |node: u64, round_trip_ms: Option<u64>| json!({"node": node, "key": "", "peer": null, "unreachable": null, "round_trip_ms": round_trip_ms});
+        let member = |node: u64, round_trip_ms: Option<u64>| json!({"node": node, "key": "", "peer": null, "too_old": false, "unreachable": null, "round_trip_ms": round_trip_ms});
 
         for (rollout, round_trip_ms, expected) in [
             (json!({"plain_peers": []}), Some(1), 1),

@@ -44,15 +44,8 @@ mod tests {
         assert!(
             first
                 .text
-                .says_first(phrase!("Node 3 runs a release older than 0.12.0"))
+                .says_first(phrase!("Node 3 runs a release older than 0.13.0"))
         );
         assert!(first.text.says(phrase!("install this release")));
-    }
-
-    #[test]
-    fn a_node_of_release_0_12_0_reports_nobody() {
-        let member = json!({"node": 3, "key": "k3", "peer": null, "unreachable": null});
-        let status = example_status(&json!({"members": [member]}));
-        assert!(super::members(&[&status]).is_empty());
     }
 }

@@ -224,9 +224,6 @@ pub struct Member {
     /// How far its clock is ahead of this node's, in milliseconds; null without a recent response.
     pub clock_ahead_ms: Option<i64>,
     /// Whether it last answered with a release that is too old to be a member of this cluster.
-    // Nodes of release 0.12.0 don't send it.
-    #[serde(default)]
-    #[schemars(!default)]
     pub too_old: bool,
 }
 
@@ -327,7 +324,7 @@ mod tests {
 
     use super::*;
 
-    /// The fields that release 0.12.0 sends, without those that may be left out.
+    /// The fields that release 0.13.0 sends, without those that may be left out.
     fn minimal() -> Value {
         serde_json::from_str(include_str!("minimal_status.json")).expect("JSON")
     }
