@@ -38,8 +38,6 @@ stop() {
     nodes=()
 }
 options() { printf '[log]\nsegment_bytes = 65536\n[archive]\nafter_epochs = 4\ncorrectable_seals = 0\n'; }
-# Release 0.12.0 writes a table [archive] into a jointly founded cluster's file.
-founded_options() { sed -i '/^\[archive\]$/,/^correctable_seals/d' "$1" && options >>"$1"; }
 one_node() {
     printf 'epoch_ms = 900000\ndevelopment = true\n[[node]]\nid = 1\napi = "127.0.86.1:23000"\npeer = "127.0.86.1:24000"\n'
     options

@@ -84,7 +84,7 @@ for id in 1 2 3; do
 done
 for party in "${parties[@]}"; do
     at "$party" keys genesis ../documents/{coop,factory,grid}.card | sed -n 's/^Fingerprint: *//p' >documents/fingerprint.txt
-    founded_options "$party/cluster.toml"
+    options >>"$party/cluster.toml"
 done
 cp coop/data/genesis.json documents
 start "${parties[@]}"
@@ -203,7 +203,7 @@ at documents/customer member add newer.card --id 1
 mkdir host
 at host keys card --name host --host 127.0.86.1 --api-port 23000 --peer-port 24000 >host.card
 at host keys genesis ../host.card
-founded_options host/cluster.toml
+options >>host/cluster.toml
 start host
 at host backup backup
 stop KILL

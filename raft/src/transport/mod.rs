@@ -37,7 +37,7 @@
 //! fetch     postcard (vote, optional log id) · optional 1      answer: 0, and a newer snapshot as above, or 1 · …
 //! ```
 //!
-//! The 1 at the end of a fetch asks a member without a newer snapshot to take one. Release 0.12.0 ignores it.
+//! The 1 at the end of a fetch asks a member without a newer snapshot to take one.
 //!
 //! The version fields keep their position in all future hellos. The listener picks the newest version that
 //! both sides support, so consecutive builds interoperate.

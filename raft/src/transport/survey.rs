@@ -40,9 +40,8 @@ pub(crate) enum Query {
     DialBack,
     /// Those that it can ask for a vote, until they are a majority of each of these sets.
     Majority(Vec<BTreeSet<u64>>),
-    /// Those that it can dial and that can dial it. Release 0.12.0 asks this after an unanswered query, and
-    /// the variants' positions are part of the wire format.
-    TwoWayLinks,
+    /// No supported release asks this. It keeps the next variant's position, which is part of the wire format.
+    Unused,
     /// Like `Majority`, of those that can also dial it.
     TwoWayMajority(Vec<BTreeSet<u64>>),
 }
@@ -185,9 +184,9 @@ impl Survey<'_> {
     /// Queries a member. `None` if it closes the connection without a response.
     pub(crate) async fn ask(self, peer: u64, query: Query) -> io::Result<Option<Report>> {
         let steps = match query {
-            Query::State => 1,
+            Query::State | Query::Unused => 1,
             Query::DialBack | Query::Majority(_) => 3,
-            Query::TwoWayLinks | Query::TwoWayMajority(_) => 5,
+            Query::TwoWayMajority(_) => 5,
         };
         let body = self
             .request(peer, SURVEY, &codec::encode_postcard(&query), steps)
@@ -282,14 +281,13 @@ impl Survey<'_> {
     pub(crate) async fn answer(self, from: u64, query: Query) -> Report {
         let me = self.context.identity.node;
         let reached = match query {
-            Query::State => BTreeSet::from([me]),
+            Query::State | Query::Unused => BTreeSet::from([me]),
             Query::DialBack => match self.ask(from, Query::State).await {
                 Ok(_) => BTreeSet::from([me, from]),
                 Err(_) => BTreeSet::from([me]),
             },
             Query::Majority(voters) => self.reach_majority(&voters, Needed::Outbound).await,
             Query::TwoWayMajority(voters) => self.reach_majority(&voters, Needed::TwoWay).await,
-            Query::TwoWayLinks => self.own_links().await.two_way,
         };
 
         Report {

@@ -59,7 +59,7 @@ pub struct Bench {
     /// The directory for the nodes' data. On tmpfs nothing is durable, so the figures are too good.
     #[arg(long, value_name = "DIR", default_value_os_t = std::env::temp_dir())]
     dir: PathBuf,
-    /// Measure this build of gridseal instead of the running one, to compare releases from 0.12.0 on.
+    /// Measure this build of gridseal instead of the running one, to compare releases from 0.13.0 on.
     #[arg(long, value_name = "PATH")]
     program: Option<PathBuf>,
     /// The rules that the clusters follow. With --program, name rules that the other build knows.

@@ -11,7 +11,7 @@ use crate::log::genesis::Genesis;
 /// The layout version, which is an entry's first byte. Only entries that older builds can't read use a higher
 /// one.
 pub const VERSION: u8 = 1;
-/// The newest entry version that this build supports. Every supported release reads version 9. A later
+/// The newest entry version that this build supports. Every supported release reads version 10. A later
 /// one may be written only to found a cluster, or once all members support it.
 ///
 /// No entry has version 10. Builds with rules 6 announce it, so that a leader can tell whether the learners

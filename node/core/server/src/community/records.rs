@@ -41,8 +41,8 @@ pub struct Query {
     pub(crate) secret: Digest,
     /// For a recorded run: the digest that the result must have.
     pub(crate) recorded: Option<Digest>,
-    /// The causes that the caller accepts, apart from missing values. They travel beside the query, so that
-    /// release 0.12.0 can sign a run without any.
+    /// The causes that the caller accepts, apart from missing values. On the wire they follow the query,
+    /// whose own bytes must not change.
     #[serde(skip)]
     pub(crate) accepted: Accepted,
 }

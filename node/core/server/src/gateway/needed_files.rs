@@ -100,7 +100,7 @@ impl Gateway {
     }
 
     /// Fails if a voter has lost a file, and no majority confirms that it has its own. Silence alone refuses
-    /// nothing, because an older release can't answer, and an absent majority commits nothing anyway.
+    /// nothing, because an absent majority commits nothing anyway.
     async fn check_voters_files(
         &self,
         epochs: &BTreeSet<Epoch>,

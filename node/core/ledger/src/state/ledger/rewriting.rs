@@ -82,8 +82,9 @@ pub struct Piece {
 }
 
 impl Ledger {
-    /// Whether corrections rewrite small groups. That waits until all voters have a build that does, because
-    /// nodes can only repair the files that they have in common.
+    /// Whether corrections rewrite small groups. Under earlier rules, that waits until all voters have
+    /// announced rules 6. Release 0.13.0 waits too, and nodes can only repair the files that they have in
+    /// common.
     pub(super) fn rewrites_groups(&self) -> bool {
         self.has_compact_archive() && (self.has_rules_6() || self.unaware_of(Rules::Six.number()).is_empty())
     }

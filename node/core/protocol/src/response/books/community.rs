@@ -95,7 +95,6 @@ pub struct ListedRun {
     /// Whether meter values were missing.
     pub incomplete: bool,
     /// The names of the other causes that were accepted.
-    #[serde(default)]
     #[schemars(with = "Vec<String>")]
     pub accepted: Accepted,
     /// The decimals of the run's amounts.

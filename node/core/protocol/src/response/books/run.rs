@@ -104,11 +104,11 @@ pub struct BillingRun {
     pub account: Account,
     /// What stops a final run unless it is accepted, each with its `name`, facts, `message` and `remedies`. A
     /// recorded run has none.
-    #[serde(default)]
+    // It is always there. The `Option` stays because programs read this field.
+    #[serde(deserialize_with = "Option::deserialize")]
     #[schemars(with = "Vec<Object>")]
     pub causes: Option<Vec<Report>>,
     /// The names of the accepted causes that the run records.
-    #[serde(default)]
     #[schemars(with = "Vec<String>")]
     pub accepted: Accepted,
     /// With `final`: the signed run, for `community.record`.
@@ -171,7 +171,6 @@ pub struct Completeness {
     /// The meters that are expected to feed in, and fed in nothing in the month.
     pub no_feed_in: Vec<String>,
     /// The meters whose direction the terms don't state.
-    #[serde(default)]
     pub unstated_direction: Vec<UnstatedDirection>,
     /// The epochs of this month and of billed ones that await a seal, a reseal or a certificate.
     pub unsealed: Vec<Epochs>,

@@ -28,9 +28,7 @@ pub struct Settings {
 pub struct Rights {
     /// Whether several parties founded the cluster.
     pub joint: bool,
-    /// Whether the caller reads only what its key's roles allow. Release 0.12.0 omits it, and filters exactly
-    /// in jointly founded clusters.
-    #[serde(default)]
+    /// Whether the caller reads only what its key's roles allow.
     pub filtered: bool,
     /// The admins' keys.
     pub admins: Vec<String>,

@@ -14,8 +14,8 @@ use raft::Disk;
 use crate::backend::RequestError;
 use crate::gateway::peer_protocol::Report;
 
-/// The newest entry version of release 0.12.0, the oldest that may be a member.
-const COMMON_VERSION: u8 = 9;
+/// The newest entry version of release 0.13.0, the oldest that may be a member.
+const COMMON_VERSION: u8 = 10;
 
 /// Stands for the version of a member that has named none.
 const NO_VERSION: u8 = 0;
@@ -221,10 +221,10 @@ mod tests {
         assert!(versions.too_old().is_empty(), "silence proves nothing");
 
         versions.note_answer(2, None);
-        versions.note_answer(3, report(8));
+        versions.note_answer(3, report(9));
         assert_eq!(versions.too_old(), [2, 3]);
 
-        versions.note_answer(3, report(9));
+        versions.note_answer(3, report(10));
         assert_eq!(versions.too_old(), [2]);
         versions.note_members(&[1, 3].into(), 1);
         assert!(versions.too_old().is_empty());

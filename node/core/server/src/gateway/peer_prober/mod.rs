@@ -562,7 +562,7 @@ mod tests {
     async fn a_member_that_is_too_old_is_reported_also_after_it_has_halted() {
         let prober = prober();
         let older = report(DAY, false).map(|report| Report {
-            entry_version: 8,
+            entry_version: 9,
             ..report
         });
         prober.note(2, Ok(report(DAY, false)));

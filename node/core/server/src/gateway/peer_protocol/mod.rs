@@ -26,13 +26,13 @@ pub(crate) enum Request {
     ReadPoint,
     /// Check and propose this `ledger::Envelope` with an admin action.
     ChangeMembers(Bytes),
-    /// Asks any voter to assemble this bill and sign its reference.
+    /// [`Request::ConfirmBillWith`] without caveats. Only release 0.13.0 sends it.
     ConfirmBill(Query),
     /// Asks any member for its [`Progress`].
     Progress,
-    /// [`Request::ConfirmBill`] for a bill with caveats.
+    /// [`Request::ConfirmBillWithFindings`] without findings. Only release 0.13.0 sends it.
     ConfirmBillWith(Query, Caveats),
-    /// Asks any voter to compute this billing run and sign its header.
+    /// [`Request::ConfirmRunWith`] without accepted causes. Only release 0.13.0 sends it.
     ConfirmRun(crate::community::Query),
     /// Tells any member what the sender is low on, if anything. It is answered like a probe.
     Shortage(Option<crate::runtime::host::Resource>),
@@ -48,19 +48,16 @@ pub(crate) enum Request {
     SeenVersion,
     /// Asks a member that only dials out for its `cluster.status`.
     Status,
-    /// [`Request::ConfirmBillWith`] for a bill with findings, which are given as JSON. Release 0.12.0 answers
-    /// `Malformed`.
+    /// Asks any voter to assemble this bill and sign its reference. The findings are given as JSON.
     ConfirmBillWithFindings(Query, Caveats, String),
-    /// [`Request::ConfirmRun`] for a run that records these accepted causes.
+    /// Asks any voter to compute this billing run, which records these accepted causes, and sign its header.
     ConfirmRunWith(crate::community::Query, causes::Accepted),
-    /// Asks any voter whether it has intact files for those of these epochs that it has archived. Release
-    /// 0.12.0 answers `Malformed`.
+    /// Asks any voter whether it has intact files for those of these epochs that it has archived.
     CheckFiles(Vec<u64>),
     /// Asks any voter whether it has archived each of these epochs with this digest, in exactly these files.
-    /// Release 0.12.0 answers `Malformed`.
     UsesFiles(Vec<(u64, Option<[u8; 32]>, Vec<raft::Attachment>)>),
     /// Asks any voter for the content of the files that have this epoch. It answers `Busy` if it can't send
-    /// them, and release 0.12.0 answers `Malformed`.
+    /// them.
     EpochFiles(u64),
 }
 
@@ -81,7 +78,7 @@ pub(crate) struct Report {
     pub(crate) entry_version: u8,
     /// Whether the node that asks was removed from the cluster.
     pub(crate) asker_removed: bool,
-    /// Whether all members read entries of version 3. It is always true, and only release 0.12.0 reads it.
+    /// Always true, and never read. Release 0.13.0 sends it, and can't decode a report without it.
     pub(crate) all_upgraded: bool,
 }
 
@@ -117,8 +114,7 @@ pub(crate) enum Response {
     Report(Report),
     /// The membership change was not proposed. Sent only in response to [`Request::ChangeMembers`].
     ChangeRefused(ChangeRefusal),
-    /// The answer to [`Request::ConfirmBill`] and [`Request::ConfirmRun`]; a node that doesn't sign answers
-    /// `Busy`.
+    /// The answer to a request to confirm a bill or a run; a node that doesn't sign answers `Busy`.
     BillConfirmed(ledger::Signature),
     /// The answer to [`Request::Progress`]; a node that is starting answers `Busy`.
     Progress(Progress),

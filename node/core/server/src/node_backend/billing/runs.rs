@@ -66,11 +66,7 @@ impl Biller {
         let _turn = self.runs.for_clients.lock().await;
         let voters = self.view.read().voters().clone();
         let (first, others) = self.split_voters(&voters);
-        let request = if job.query.accepted.is_empty() {
-            Request::ConfirmRun(job.query.clone())
-        } else {
-            Request::ConfirmRunWith(job.query.clone(), job.query.accepted.clone())
-        };
+        let request = Request::ConfirmRunWith(job.query.clone(), job.query.accepted.clone());
         let started = Instant::now();
 
         // The first voters are asked only once the run looks signable here, and are awaited only if it turns

@@ -31,30 +31,13 @@ impl Peers for Biller {
     }
 
     fn ask_to_confirm(&self, node: NodeId, claim: &Claim) -> BoxFuture<'_, Option<(NodeId, Signature)>> {
-        let request = peer_protocol::encode(&request_for(claim.clone()));
-        Box::pin(self.ask_one(node, request, TIMEOUT))
+        let findings = serde_json::json!(claim.findings).to_string();
+        let request = Request::ConfirmBillWithFindings(claim.query.clone(), claim.caveats.clone(), findings);
+        Box::pin(self.ask_one(node, peer_protocol::encode(&request), TIMEOUT))
     }
 
     fn own_signature(&self, message: &[u8]) -> Option<(NodeId, Signature)> {
         (!self.alarms.raised()).then(|| (self.replica.status().id, self.sign(message)))
-    }
-}
-
-/// The oldest request that has all of a claim, so that voters of release 0.12.0 confirm a complete bill.
-fn request_for(
-    Claim {
-        query,
-        caveats,
-        findings,
-    }: Claim,
-) -> Request {
-    if !findings.is_empty() {
-        let findings = serde_json::json!(findings).to_string();
-        Request::ConfirmBillWithFindings(query, caveats, findings)
-    } else if !caveats.is_empty() {
-        Request::ConfirmBillWith(query, caveats)
-    } else {
-        Request::ConfirmBill(query)
     }
 }
 
