@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use causes::{Failure, printed};
 use clap::{Args, Subcommand};
-use gridseal_client::ApiRequest;
+use gridseal_client::{ApiRequest, Connector};
 use ledger::{AssetId, Role};
 use protocol::Call as _;
 use protocol::request::asset;
@@ -48,9 +48,9 @@ struct Add {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let Verb::Add(add) = self.verb;
-        add.run().await.map_err(text::printable_failure)
+        add.run(connector).await.map_err(text::printable_failure)
     }
 }
 
@@ -69,10 +69,10 @@ async fn look_up(client: &Session, id: &str) -> Result<Response, Failure> {
 }
 
 impl Add {
-    async fn run(mut self) -> Result<(), Failure> {
+    async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         self.connection.needs(Role::Operator, Some(&self.id));
 
-        let client = self.connection.connect(TIMEOUT).await?;
+        let client = self.connection.connect(TIMEOUT, connector).await?;
         let id = quoted(&self.id);
 
         let found = look_up(&client, &self.id).await?;
@@ -98,7 +98,7 @@ impl Add {
         let response = client
             .call(0, &ApiRequest::of(&request).with_key(random_key()?))
             .await?;
-        if let Some(waiting) = response.pending() {
+        if let Some(waiting) = response.pending().map(|waiting| waiting.printed()) {
             text::say(&format!("The creation of {id} is {waiting}."));
             return Ok(());
         }

@@ -8,6 +8,7 @@ use admin::plain_text;
 use clap::Args;
 use config::Exposure;
 use forward::Config;
+use gridseal_client::Connector;
 use ledger::Role;
 use terminal::causes;
 use tokio::signal::unix::{SignalKind, signal};
@@ -57,7 +58,7 @@ const EXAMPLE: &str = r#"An example of the file (docs/reference/forwarder.md has
   registers = [{ direction = "fed-in", path = "ENERGY.Total" }]"#;
 
 impl Forward {
-    pub(super) async fn run(mut self) -> Result<(), Failure> {
+    pub(super) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         let text = gridseal_table::toml_file::read(&self.file);
         let text = text.map_err(|error| Failure::usage(format!("{}: {error}", self.file.display())))?;
         let mut config = Config::parse(&self.file, &text)?;
@@ -65,9 +66,10 @@ impl Forward {
             config.use_stdin();
         }
 
+        let mut connector = connector.clone();
         // The cluster file has no say about the broker, because it comes from the cluster's operator.
         if config.accepts_plain_text() || self.accept.iter().any(|name| name == Exposure::PLAIN_TEXT) {
-            gridseal_client::accept_plain_text();
+            connector = connector.with_plain_text();
         } else if let Some(broker) = config.broker_with_plain_password() {
             return Err(Failure::stopped(
                 "nothing was sent",
@@ -100,7 +102,9 @@ impl Forward {
         }
 
         self.connection.needs(Role::Metering, None);
-        let client = self.connection.client(Duration::from_secs(self.timeout))?;
+        let client = self
+            .connection
+            .client(Duration::from_secs(self.timeout), &connector)?;
         let outcome = {
             let _plain = Plain::begin();
             forward::run(&config, &client, stop).await

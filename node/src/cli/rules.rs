@@ -6,6 +6,7 @@ use admin::adoption::adopt;
 use admin::signing;
 use causes::Failure;
 use clap::{Args, Subcommand};
+use gridseal_client::Connector;
 use protocol::response::books::write;
 use session::leader;
 use session::rules::{hint, known};
@@ -42,15 +43,19 @@ enum Action {
 }
 
 impl Rules {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        let client = self.options.client(TIMEOUT).await?;
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        let client = self.options.client(TIMEOUT, connector).await?;
         match self.action {
             Action::Show => {
                 let rules = leader::wait_briefly(&client).await?.status.rules;
                 if self.options.json {
                     return client::print(&rules, false);
                 }
-                text::say(&format!("Rules {} are in force.{}", rules.in_force, hint(&rules)));
+                text::say(&format!(
+                    "Rules {} are in force.{}",
+                    rules.in_force,
+                    hint(&rules).printed()
+                ));
             }
             Action::Adopt { rules } => {
                 let known = known(&client).await?;

@@ -68,7 +68,7 @@ pub async fn execute(deployment: &Deployment, plan: &Plan) -> Result<(), Failure
             )));
         }
     }
-    progress.iter().for_each(Progress::finish);
+    progress.iter().for_each(reporter::Progress::finish);
     Ok(())
 }
 
@@ -89,7 +89,7 @@ async fn send(deployment: &Deployment, action: &Action) -> Result<Option<String>
     if matches!(response.code(), "record_conflict" | "contract_exists") {
         return Err(conflict(deployment));
     }
-    let pending = response.pending();
+    let pending = response.pending().map(|waiting| waiting.printed());
     response.ok(&request.action)?;
     Ok(pending)
 }

@@ -27,7 +27,7 @@ pub fn command(deployment: &Deployment, name: &str) -> String {
 /// How to get the role that `apply` needs.
 fn grant(deployment: &Deployment) -> String {
     let scope = deployment.ids.scope().to_string();
-    refusals::how_to_grant(Role::Operator, Some(&scope), deployment.client.signer().as_ref())
+    refusals::how_to_grant(Role::Operator, Some(&scope), deployment.client.signer().as_ref()).printed()
 }
 
 /// The difference between the file and the cluster.

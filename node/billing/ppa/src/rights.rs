@@ -5,7 +5,7 @@ use config::identity::key_x;
 use ledger::{AssetId, Role, Scope};
 use protocol::input::{Json, parse};
 use protocol::request::access;
-use protocol::response::node::access::{ListedGrant, Rights};
+use protocol::response::node::access::ListedGrant;
 use session::Session;
 
 /// The assets that a key operates, and those that it reads.
@@ -39,7 +39,7 @@ impl KeyRights {
 
             let operated = scopes(&rights.grants, &[Role::Operator]);
             found.operated.get_or_insert_default().extend(operated);
-            if is_filtered(&rights) {
+            if rights.filtered {
                 let readable = scopes(&rights.grants, &[Role::Operator, Role::Reader, Role::Auditor]);
                 found.readable.get_or_insert_default().extend(readable);
             }
@@ -66,11 +66,6 @@ impl KeyRights {
     pub fn reads(&self, asset: &str) -> bool {
         covers(self.readable.as_deref(), asset)
     }
-}
-
-/// Whether the client reads only what its roles allow. Nodes of release 0.12.0 report only `joint`.
-pub fn is_filtered(rights: &Rights) -> bool {
-    rights.filtered || rights.joint
 }
 
 fn scopes(grants: &[ListedGrant], roles: &[Role]) -> Vec<Scope> {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gridseal_client::{ApiRequest, ApiResponse, CallError, Client, RawResponse};
+use gridseal_client::{ApiRequest, ApiResponse, CallError, Client, Connector, RawResponse};
 use jiff::tz::TimeZone;
 use ledger::{Action, PublicKey, Role};
 use protocol::Call;
@@ -76,6 +76,11 @@ impl Session {
     /// The client. Its own errors lack the session's advice.
     pub fn client(&self) -> &Client {
         &self.client
+    }
+
+    /// [`Client::connector`].
+    pub fn connector(&self) -> &Connector {
+        self.client.connector()
     }
 
     /// Where progress and waits are reported.

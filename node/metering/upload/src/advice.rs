@@ -41,7 +41,7 @@ impl LateMeters {
              seal once: give all files to one import with --seal, or import them without it and then {}",
             thousands(self.epochs.len() as i128),
             abridged_list(self.meters.iter(), MAX_NAMED),
-            seal_right::how_to_seal(true, *self.epochs.first()?, *self.epochs.last()?, EPOCH_MS)
+            seal_right::how_to_seal(true, *self.epochs.first()?, *self.epochs.last()?, EPOCH_MS).printed()
         ))
     }
 }

@@ -55,7 +55,7 @@ impl Remainder {
         if answer.code() == "rules_too_old" {
             return Ok(None);
         }
-        let state = answer.pending().unwrap_or_else(|| "granted".into());
+        let state = answer.pending().unwrap_or_else(|| "granted".into()).printed();
         answer.ok("the request to book old values")?;
         // If this is refused, the batch was approved in the meantime.
         let withdrawal = ApiRequest::of(&Withdraw::new(batch.digest)).with_key(random_key()?);

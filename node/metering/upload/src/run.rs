@@ -54,7 +54,8 @@ impl Booked {
 
         let first = *counts.keys().next()?;
         let last = *counts.keys().next_back()?;
-        let remedy = seal_right::how_to_seal(seal_right::may_seal(client).await, first, last, EPOCH_MS);
+        let remedy =
+            seal_right::how_to_seal(seal_right::may_seal(client).await, first, last, EPOCH_MS).printed();
         Some(format!(
             "note: bills include the late values after a new seal. If the nodes don't seal automatically, {remedy}"
         ))

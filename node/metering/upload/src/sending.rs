@@ -124,7 +124,7 @@ impl<'a> Sender<'a> {
                 max = max.min(batch.len()).div_ceil(2);
                 continue;
             }
-            if let Some(waiting) = answer.pending() {
+            if let Some(waiting) = answer.pending().map(|waiting| waiting.printed()) {
                 let digest = answer.decode::<Pending>()?.pending;
                 self.waiting.get_or_init(|| Waiting {
                     digest,

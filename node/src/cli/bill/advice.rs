@@ -104,8 +104,8 @@ pub(super) async fn not_final(client: &Session, proof: &Proof, bill: &Bill) -> O
 /// The sentence on the epochs that await a seal. There must be some.
 pub(super) fn how_to_seal(bill: &Bill, may_seal: bool, epoch_ms: u64) -> String {
     let ranges = bill.epochs_awaiting_seals().into_iter();
-    let remedies =
-        ranges.map(|epochs| seal_right::how_to_seal(may_seal, *epochs.start(), *epochs.end(), epoch_ms));
+    let remedies = ranges
+        .map(|epochs| seal_right::how_to_seal(may_seal, *epochs.start(), *epochs.end(), epoch_ms).printed());
     format!(
         "If the nodes don't seal automatically, {}",
         Vec::from_iter(remedies).join(", and ")
@@ -132,7 +132,7 @@ async fn lift_hold(client: &Session, asset: Option<&str>, epoch: u64, epoch_ms: 
         && !approval.success
     {
         let name = quoted_id(asset);
-        let remedy = held::approve(asset, epoch, epoch_ms);
+        let remedy = held::approve(asset, epoch, epoch_ms).printed();
         return format!(
             "Each seal of {name} needs approval: {remedy}. {seal} then seals it, or names what else holds it"
         );

@@ -9,7 +9,7 @@ use std::time::Duration;
 use causes::{Failure, Kind};
 use clap::{ArgGroup, Args};
 use formatting::quantity;
-use gridseal_client::ApiRequest;
+use gridseal_client::{ApiRequest, Connector};
 use import::Window;
 use import::single_value::{Plan, Value};
 use ledger::Role;
@@ -99,11 +99,11 @@ impl Stage {
 }
 
 impl Book {
-    pub(in crate::cli) async fn run(mut self) -> Result<(), Failure> {
+    pub(in crate::cli) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         self.connection.needs(Role::Metering, Some(&self.meter));
 
         let mut stage = Stage::Reading;
-        let outcome = match self.connection.connect(TIMEOUT).await {
+        let outcome = match self.connection.connect(TIMEOUT, connector).await {
             Ok(client) => {
                 let client = self.zone.apply(client);
                 noting_missing_leader(&client, self.book(&client, &mut stage)).await

@@ -71,7 +71,11 @@ pub(super) async fn notes(client: &Session, request: &ApiRequest, answer: &Respo
     ]
     .contains(&action);
     if creates && answer.is_ok() && client.signer().is_some() {
-        notes.extend(ends_on_boundary(request, answer).await.map(|note| note.printed()));
+        notes.extend(
+            ends_on_boundary(client, request, answer)
+                .await
+                .map(|note| note.printed()),
+        );
     }
     if notes.len() > MAX_NOTES {
         let more = notes.drain(MAX_NOTES..).count();
@@ -80,10 +84,10 @@ pub(super) async fn notes(client: &Session, request: &ApiRequest, answer: &Respo
     notes.iter().map(|note| format!("note: {note}")).collect()
 }
 
-async fn ends_on_boundary(request: &ApiRequest, answer: &Response) -> Option<Message> {
+async fn ends_on_boundary(client: &Session, request: &ApiRequest, answer: &Response) -> Option<Message> {
     let items = items(request.body.as_deref()?);
     items.iter().find(|item| item["valid_until"].is_string())?;
-    let epoch_ms = fetch_clock(answer).await?.epoch_ms.cast_signed();
+    let epoch_ms = fetch_clock(client, answer).await?.epoch_ms.cast_signed();
     items.iter().enumerate().find_map(|(position, item)| {
         let ids = [
             &answer.body["contractId"],

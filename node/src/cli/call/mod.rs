@@ -16,7 +16,7 @@ use admin::grants::{KeptGrant, Revocation};
 use admin::reachability::check_listening;
 use admin::signing::BACKUP_WARNING;
 use clap::Args;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::{ApiRequest, Connector};
 use hyper::body::Bytes;
 use protocol::request;
 use protocol::response::books::metering::{CounterReading, Ignored};
@@ -103,7 +103,7 @@ pub(super) struct Call {
 }
 
 impl Call {
-    pub(super) async fn run(mut self) -> Result<(), Failure> {
+    pub(super) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         if self.describe
             && let Some(action) = &self.action
         {
@@ -120,7 +120,7 @@ impl Call {
             ));
             return Ok(());
         }
-        let nodes = addresses(&self.node, self.cluster.as_deref())?;
+        let nodes = addresses(&self.node, self.cluster.as_deref(), connector)?;
         let call_timeout = Duration::from_secs(self.patience.unwrap_or(DEFAULT_TIMEOUT_S));
         let Some(action) = self.action else {
             return pipe::serve(&self.credentials.client(nodes, call_timeout)?).await;
@@ -134,7 +134,7 @@ impl Call {
             if self.patience.is_none() {
                 check_listening(&nodes).await?;
             }
-            clock = Some(EpochClock::fetch(&keyless(Client::new(nodes.clone(), call_timeout))).await?);
+            clock = Some(EpochClock::fetch(&keyless(nodes.client(call_timeout))).await?);
         }
         let no_file = self
             .credentials
@@ -195,7 +195,7 @@ impl Call {
         let answer = client.call(0, &ask).await?;
         print(&answer.body, self.json)?;
         let mut extra_notes = if answer.is_ok() { warnings } else { Vec::new() };
-        extra_notes.extend(write_notes::of(&ask, &answer, clock).await);
+        extra_notes.extend(write_notes::of(&client, &ask, &answer, clock).await);
         extra_notes.extend(contracts::notes(&client, &ask, &answer).await);
         extra_notes.extend(labels::note(&client, &ask, &answer).await);
         notes(&ask.action, &answer)
@@ -238,7 +238,7 @@ fn check_numbers(
 
 /// What the user should know about a response, besides its body.
 fn notes(action: &str, answer: &Response) -> Vec<String> {
-    let pending = answer.pending();
+    let pending = answer.pending().map(|waiting| waiting.printed());
     let mut notes = Vec::from_iter(pending.iter().map(|waiting| format!("{action}: {waiting}")));
     let is_dated = || {
         answer

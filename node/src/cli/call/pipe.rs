@@ -46,7 +46,7 @@ fn read_line() -> Result<Option<String>, Failure> {
 }
 
 async fn call(client: &Session, request: &ApiRequest) -> Value {
-    let mut answer = match client.call(0, request).await.map_err(Failure::from) {
+    let answer = match client.call(0, request).await.map_err(Failure::from) {
         Ok(answer) => answer,
         Err(failure) => {
             return json!({"exit_code": exit_code::of(&failure), "message": failure.message.printed()});
@@ -56,9 +56,9 @@ async fn call(client: &Session, request: &ApiRequest) -> Value {
     let mut lines = Vec::from_iter(notes.iter().map(|note| terminal::printable(note).into_owned()));
     let refusal = (!answer.is_ok()).then(|| answer.clone().ok(&request.action));
     let refusal = refusal.and_then(Result::err).map(Failure::from);
-    lines.extend(refusal.as_ref().map(Failure::to_string));
-    let exit_code = refusal.as_ref().map_or(0, Failure::code);
+    lines.extend(refusal.as_ref().map(|failure| failure.message.printed()));
+    let exit_code = refusal.as_ref().map_or(0, exit_code::of);
     let mut result = json!({"exit_code": exit_code, "message": lines.join("\n"), "status": answer.status});
-    result["body"] = answer.body.take();
+    result["body"] = answer.into_body();
     result
 }

@@ -7,6 +7,7 @@ use clap::Args;
 use community_manager::apply::{conflict, execute};
 use community_manager::deployment::FILE;
 use community_manager::plan::Comparison;
+use gridseal_client::Connector;
 use ledger::Role;
 use terminal::text::say;
 
@@ -29,8 +30,8 @@ pub(super) struct Command {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        let deployment = self.target.open(&self.file, Role::Operator).await?;
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        let deployment = self.target.open(&self.file, Role::Operator, connector).await?;
         let series = deployment.operation.series()?;
         let comparison = Comparison::of(&deployment, &series).await?;
         comparison.keep_default_meters(&deployment)?;

@@ -10,6 +10,7 @@ use clap::Args;
 use community_manager::deployment::FILE;
 use community_manager::import::directions::Directions;
 use community_manager::import::{Community, current_epoch, sealed_before};
+use gridseal_client::Connector;
 use import::{Files, tidy};
 use ledger::Role;
 use meters::{Clock, Layout};
@@ -44,7 +45,7 @@ pub(super) struct Command {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let is_toml = |path: &Path| {
             path.extension()
                 .is_some_and(|end| end.eq_ignore_ascii_case("toml"))
@@ -59,7 +60,7 @@ impl Command {
                 path.display()
             )));
         }
-        let deployment = self.target.open(file, Role::Metering).await?;
+        let deployment = self.target.open(file, Role::Metering, connector).await?;
         let community = Community {
             operation: &deployment.operation,
             file,

@@ -7,6 +7,7 @@ use clap::Args;
 use community_manager::deployment::FILE;
 use community_manager::directions;
 use community_manager::plan::{Comparison, command};
+use gridseal_client::Connector;
 use ledger::Role;
 use terminal::text::{self, say};
 
@@ -24,8 +25,8 @@ pub(super) struct Command {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        let deployment = self.target.open(&self.file, Role::Operator).await?;
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        let deployment = self.target.open(&self.file, Role::Operator, connector).await?;
         let comparison = Comparison::of(&deployment, &deployment.operation.series()?).await?;
         comparison.keep_default_meters(&deployment)?;
         comparison.print(&deployment);

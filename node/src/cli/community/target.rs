@@ -6,6 +6,7 @@ use std::time::Duration;
 use causes::Failure;
 use clap::Args;
 use community_manager::deployment::{Deployment, ids};
+use gridseal_client::Connector;
 use ledger::Role;
 use protocol::request::cluster;
 use session::{rules, totals};
@@ -27,7 +28,12 @@ pub(in crate::cli) struct Target {
 
 impl Target {
     /// `role` is the one that the command needs in the community.
-    pub(super) async fn open(&self, file: &Path, role: Role) -> Result<Deployment, Failure> {
+    pub(super) async fn open(
+        &self,
+        file: &Path,
+        role: Role,
+        connector: &Connector,
+    ) -> Result<Deployment, Failure> {
         let operation = Operation::read(file, self.variant.as_deref())?;
         let ids = ids(&operation)?;
         let scope = match role {
@@ -37,14 +43,14 @@ impl Target {
 
         let client = self
             .connection
-            .connect(TIMEOUT)
+            .connect(TIMEOUT, connector)
             .await?
             .needing(role, Some(&scope));
         totals::check_quarter_hours(&client).await?;
         let status = client.fetch(0, &cluster::Status::new()).await?;
         let in_force = status.rules_in_force();
         if in_force < 3 {
-            let remedy = rules::hint(&status.rules);
+            let remedy = rules::hint(&status.rules).printed();
             return Err(Failure::refused(format!(
                 "a community needs rules 3, but this cluster uses rules {in_force}.{remedy}"
             )));

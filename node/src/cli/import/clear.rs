@@ -8,7 +8,6 @@ use jiff::tz::TimeZone;
 use meters::Clock;
 use proofs::bill::Period;
 use protocol::id_text::quoted_id;
-use reporter::Progress;
 use serde_json::json;
 use session::Session;
 use session::epoch_clock::{EpochClock, LAST};
@@ -210,7 +209,8 @@ impl Request<'_> {
             text::note("Cleared values count as estimates of 0 until you import the right ones.");
             if !self.seal {
                 let remedy =
-                    seal_right::how_to_seal(seal_right::may_seal(client).await, *first, *last, EPOCH_MS);
+                    seal_right::how_to_seal(seal_right::may_seal(client).await, *first, *last, EPOCH_MS)
+                        .printed();
                 text::note(&format!(
                     "After that, {remedy}, unless the nodes seal automatically."
                 ));

@@ -68,7 +68,7 @@ struct Customer {
 
 pub(super) fn read(path: &Path) -> Result<Letterheads, Failure> {
     let text = toml_file::read(path).map_err(at(path))?;
-    parse(&text).map_err(at(path))
+    parse(&text).map_err(|failure| failure.reworded(|why| format!("{}: {why}", path.display())))
 }
 
 fn parse(text: &str) -> Result<Letterheads, Failure> {

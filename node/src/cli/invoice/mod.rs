@@ -174,7 +174,10 @@ impl Command {
 
         // Neither a preview nor a page that already exists charges anything.
         for conflict in &prepared.conflicts {
-            text::note(&format!("warning: {}", refusal::of_conflict(conflict, None)));
+            text::note(&format!(
+                "warning: {}",
+                refusal::of_conflict(conflict, None).message.printed()
+            ));
         }
         causes::print(open);
         Ok(())

@@ -14,7 +14,7 @@ use admin::{cards, dial_out, local_nodes, reachability, signing};
 use causes::{Command, Failure, Kind, at, printed};
 use config::identity::card::{Card, SignedCard};
 use config::identity::{self, key_x};
-use gridseal_client::Client;
+use gridseal_client::Connector;
 use ledger::{Action, Genesis, NodeId};
 use protocol::response::node::status::Status;
 use serde_json::json;
@@ -44,8 +44,9 @@ pub(super) async fn add(
     path: &Path,
     id: NodeId,
     allow_older: bool,
+    connector: &Connector,
 ) -> Result<(), Failure> {
-    let nodes = options.nodes()?;
+    let nodes = options.nodes(connector)?;
     let signed = cards::read(path)?;
     let genesis = identity::load_genesis(&options.data())?;
     if !genesis.is_joint() {
@@ -76,17 +77,18 @@ pub(super) async fn add(
         Ok((client, status)) => add_with_cluster(&addition, &client, &status).await,
         Err(why) if is_known => add_to_files_only(&addition, &why),
         Err(why) => Err(Failure::unavailable(format!(
-            "{why}.\nNothing was changed: only the cluster can confirm {}, because your files don't list node {id} with its node key and \
+            "{}.\nNothing was changed: only the cluster can confirm {}, because your files don't list node {id} with its node key and \
              its admin key. Check --id. If the nodes have new certificates, first add another member's card. A customer can also \
              get cluster.toml and certificates.pem from a member",
+            why.message.printed(),
             path.display()
         ))),
     }
 }
 
-async fn ask_leader(nodes: Vec<String>, timeout: Duration) -> Result<(Session, Status), Failure> {
+async fn ask_leader(nodes: reachability::Nodes, timeout: Duration) -> Result<(Session, Status), Failure> {
     reachability::check_listening(&nodes).await?;
-    let client = keyless(Client::new(nodes, TIMEOUT));
+    let client = keyless(nodes.client(TIMEOUT));
     let view = leader::require_within(&client, timeout).await?;
     Ok((client, view.status))
 }

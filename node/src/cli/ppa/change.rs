@@ -5,6 +5,7 @@ use std::slice;
 use causes::{Command, Failure, complete, printed};
 use clap::{ArgGroup, Args};
 use formatting::quantity;
+use gridseal_client::Connector;
 use ppa::conflicts::{self, Effect};
 use ppa::editor::Editor;
 use ppa::limit::Limit;
@@ -50,8 +51,8 @@ pub(super) struct Change {
 }
 
 impl Change {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        let editor = self.options.open().await?;
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        let editor = self.options.open(connector).await?;
         let ppa = editor.existing(&self.id).await?;
         let calendar = &editor.calendar;
         let lifetime = ppa.lifetime();

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use causes::{Command, Failure, printed};
 use clap::Args;
+use gridseal_client::Connector;
 use ledger::Role;
 use ledger::model::contract::Change;
 use ppa::calendar::Calendar;
 use ppa::generated::{Origin, UNLIMITED};
 use ppa::merit_order::{later_orders, ranked};
 use ppa::pool::{self, Sharing};
-use ppa::rights;
 use ppa::waiting::{self, Kind, Waiting};
 use ppa::wording::names;
 use proofs::table;
@@ -64,10 +64,10 @@ pub(super) struct List {
 }
 
 impl List {
-    pub(super) async fn run(mut self) -> Result<(), Failure> {
+    pub(super) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         self.connection.needs(Role::Reader, self.asset.as_deref());
 
-        let client = self.connection.connect(TIMEOUT).await?;
+        let client = self.connection.connect(TIMEOUT, connector).await?;
         let client = self.zone.apply(client);
         let zone = client.zone().await?;
         let calendar = Calendar::new(EpochClock::fetch(&client).await?, zone);
@@ -90,7 +90,7 @@ impl List {
             ppas.retain(|ppa| Origin::of(ppa).is_none());
         }
 
-        let is_private = rights::is_filtered(&client.fetch(0, &access::List::new().limit(1)).await?);
+        let is_private = client.fetch(0, &access::List::new().limit(1)).await?.filtered;
         if all.is_empty() && is_private {
             say(
                 "Your key may read no PPA here. That takes the role operator, reader or auditor on its seller or buyer.",

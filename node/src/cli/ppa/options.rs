@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use causes::Failure;
 use clap::Args;
+use gridseal_client::Connector;
 use ledger::Role;
 use ppa::editor::Editor;
 
@@ -31,10 +32,10 @@ pub(in crate::cli) struct Options {
 }
 
 impl Options {
-    pub(super) async fn open(&self) -> Result<Editor<'_>, Failure> {
+    pub(super) async fn open(&self, connector: &Connector) -> Result<Editor<'_>, Failure> {
         let client = self
             .connection
-            .connect(TIMEOUT)
+            .connect(TIMEOUT, connector)
             .await?
             .needing(Role::Operator, None);
         let client = self.zone.apply(client);

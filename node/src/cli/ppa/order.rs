@@ -2,6 +2,7 @@
 
 use causes::{Command, Failure, printed};
 use clap::Args;
+use gridseal_client::Connector;
 use ppa::booked::Booked;
 use ppa::conflicts::{self, Effect};
 use ppa::editor::Editor;
@@ -37,8 +38,8 @@ pub(super) struct Order {
 }
 
 impl Order {
-    pub(super) async fn run(self) -> Result<(), Failure> {
-        let editor = self.options.open().await?;
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        let editor = self.options.open(connector).await?;
         let calendar = &editor.calendar;
         let given = editor.date()?;
         let seller = quoted(&self.seller);

@@ -5,6 +5,7 @@ use ::causes::{Accepted, Cause as _, Failure, printed};
 use admin::grants::{KeptGrant, Revocation};
 use admin::signing::BACKUP_WARNING;
 use clap::Args;
+use gridseal_client::Connector;
 use ledger::{Action, Digest, Role};
 use protocol::request;
 use protocol::response::books::write::{Pending, Written};
@@ -46,14 +47,14 @@ pub(in crate::cli) struct Approve {
 }
 
 impl Approve {
-    pub(in crate::cli) async fn run(mut self) -> Result<(), Failure> {
-        self.connection.connection.needs(Role::Operator, None);
+    pub(in crate::cli) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
+        self.connection.credentials.needs(Role::Operator, None);
 
-        self.approve().await.map_err(text::printable_failure)
+        self.approve(connector).await.map_err(text::printable_failure)
     }
 
-    async fn approve(&self) -> Result<(), Failure> {
-        let client = self.connection.open(!self.dry_run).await?;
+    async fn approve(&self, connector: &Connector) -> Result<(), Failure> {
+        let client = self.connection.open(!self.dry_run, connector).await?;
         // Never look up a digest as a contract id: anybody could name a contract after a pending action's
         // digest.
         let action = match Digest::parse(&self.what).filter(|_| self.terms.is_none()) {
@@ -81,7 +82,7 @@ impl Approve {
             say("Signed by all. The values are booked when the metering party sends them again.");
             return Ok(());
         }
-        if let Some(waiting) = answer.pending() {
+        if let Some(waiting) = answer.pending().map(|waiting| waiting.printed()) {
             say(&format!("It is {waiting}."));
             return Ok(());
         }

@@ -5,7 +5,6 @@ use ledger::model::contract::{Delivery, Direction, Terms, WHOLE_SHARE};
 use ledger::{Digest, Epoch, MicroCurrency, Wh};
 use protocol::response::books::contract::{Contract, ContractFields, Offer};
 use server::api::{quoted_id, terms_in_words};
-use session::pending::mismatch;
 
 /// A proposed contract whose digest was computed here.
 #[derive(Debug)]
@@ -32,7 +31,8 @@ impl Proposal {
             }
         });
         let matching = proposal.filter(|proposal| proposal.offer.terms.0 == proposal.digest);
-        matching.ok_or_else(|| mismatch(&format!("the terms of contract {:?}", shown.fields.id)))
+        let what = format!("the terms of contract {:?}", shown.fields.id);
+        Ok(matching.ok_or(session::Error::DigestMismatch { what })?)
     }
 
     /// Whether these terms have this alias or plain digest. The digest may have been shown before the cluster

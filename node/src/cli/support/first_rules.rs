@@ -63,7 +63,7 @@ impl FirstRules {
                 text::note(&format!(
                     "--rules {asked} is for a new cluster; this one keeps rules {}.{}",
                     known.in_force,
-                    hint(&known)
+                    hint(&known).printed()
                 ));
             }
         }

@@ -7,6 +7,7 @@ use admin::{cluster_file, disk_source, reachability};
 use causes::{Failure, at};
 use clap::Args;
 use config::identity;
+use gridseal_client::Connector;
 use history::reader::{Claims, Reader, Visitor, check_files};
 use jiff::tz::TimeZone;
 use ledger::{Genesis, Role};
@@ -17,6 +18,7 @@ use terminal::text;
 use super::input_limit::LimitOption;
 use super::{client, cluster_paths};
 use crate::cli::ClusterPaths;
+use crate::cli::printed_commands::reporter;
 
 /// How long a node may take to send one chunk.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -112,11 +114,11 @@ impl Source {
         identity::genesis_path(&place.data)
     }
 
-    pub(in crate::cli) async fn connect(&self) -> Result<Session, Failure> {
-        let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+    pub(in crate::cli) async fn connect(&self, connector: &Connector) -> Result<Session, Failure> {
+        let nodes = client::addresses(&self.node, self.cluster.as_deref(), connector)?;
         reachability::check_listening(&nodes).await?;
         let client = self.credentials.client(nodes, TIMEOUT)?;
-        Ok(client.with_response_limit(MAX_RESPONSE_BYTES))
+        Ok(client.map_client(|client| client.with_response_limit(MAX_RESPONSE_BYTES)))
     }
 
     /// Checks the files that the snapshot of `--from` refers to, and returns their number. A recovery needs
@@ -134,14 +136,11 @@ impl Source {
         &self,
         reader: &mut Reader,
         visit: &mut Visitor<'_>,
+        connector: &Connector,
     ) -> Result<Claims, Failure> {
         match &self.from {
-            Some(from) => {
-                reader
-                    .read_disk(from, &crate::cli::printed_commands::reporter(), visit)
-                    .await
-            }
-            None => reader.read_nodes(&self.connect().await?, visit).await,
+            Some(from) => reader.read_disk(from, &reporter(), visit).await,
+            None => reader.read_nodes(&self.connect(connector).await?, visit).await,
         }
     }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use causes::Failure;
 use clap::{ArgGroup, Args};
+use gridseal_client::Connector;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
@@ -13,7 +14,6 @@ use protocol::request::balancing::Bill;
 use session::Session;
 use session::epoch_clock::{EpochClock, LAST};
 use session::sealing::EpochList;
-use session::zone;
 use terminal::text;
 
 use super::client::Connection;
@@ -53,13 +53,14 @@ impl PeriodOptions {
         &mut self,
         connection: &Connection,
         timeout: Duration,
+        connector: &Connector,
     ) -> Result<(), Failure> {
         if self.zone.given().is_none() {
-            let client = connection.connect(timeout).await?;
+            let client = connection.connect(timeout, connector).await?;
             self.zone.default_to(client.zone().await?);
         }
         if let Some(at) = self.at.take() {
-            let clock = EpochClock::fetch(&connection.connect(timeout).await?).await?;
+            let clock = EpochClock::fetch(&connection.connect(timeout, connector).await?).await?;
             self.from = Some(single_epoch(&at, self.zone.get(), clock)?.first.get().to_string());
             self.to.clone_from(&self.from);
         }
@@ -69,7 +70,7 @@ impl PeriodOptions {
         if edges.is_empty() {
             return Ok(());
         }
-        let last = EpochClock::fetch(&connection.connect(timeout).await?)
+        let last = EpochClock::fetch(&connection.connect(timeout, connector).await?)
             .await?
             .last();
         let last = last.ok_or_else(|| Failure::refused("no epoch has ended yet".to_owned()))?;

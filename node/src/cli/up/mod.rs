@@ -10,7 +10,7 @@ use std::net::{TcpListener, ToSocketAddrs as _};
 use std::path::Path;
 use std::time::Duration;
 
-use admin::cluster_file::{self, openness};
+use admin::cluster_file::{self, Found, openness};
 use admin::founding::NewCluster;
 use admin::{adoption, local_nodes, plain_text};
 use causes::{Command, Failure, printed};
@@ -20,7 +20,7 @@ use demo::live::{self, Live};
 use demo::market::{self, StreetMarket};
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
-use gridseal_client::Client;
+use gridseal_client::Connector;
 use host::log_filter;
 use local_cluster::{Children, FaultController, NodeSpec, readiness, recipes};
 use session::poll::Poll;
@@ -112,12 +112,13 @@ pub(super) struct Up {
 }
 
 impl Up {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         if self.print_cluster {
             return output::print_text(node_count::built_in(self.nodes.map(usize::from))?)
                 .map_err(|error| Failure::broken(format!("standard output: {error}")));
         }
-        let (cluster, file) = cluster_paths::of(&self.place)?;
+        let found = cluster_paths::of(&self.place, connector)?;
+        let cluster = &found.cluster;
         if !cluster.development && self.live {
             let message = "--live continues the demonstration, which only a development cluster can run";
             return Err(Failure::usage(format!("{}: {message}", cluster.source)));
@@ -131,12 +132,16 @@ impl Up {
             return Err(Failure::usage(format!("{}: {message}", cluster.source)));
         }
         let data = &self.place.data;
-        let in_plain_text = plain_text::of_all_nodes(&cluster, file.as_deref(), data)?;
-        openness::check(&cluster, in_plain_text, "nothing was started")?;
+        let in_plain_text = plain_text::of_all_nodes(cluster, found.file.as_deref(), data)?;
+        openness::check(cluster, in_plain_text, "nothing was started")?;
         let _lock = lock(data)?;
-        let (cluster, file) = match self.nodes {
-            Some(count) => node_count::with_count(cluster, file, data, count.into())?,
-            None => (cluster, file),
+        let Found {
+            cluster,
+            file,
+            connector,
+        } = match self.nodes {
+            Some(count) => node_count::with_count(found, data, count.into())?,
+            None => found,
         };
         if self.place.cluster.is_none() {
             node_count::warn_of_unused_options(file.as_deref(), data);
@@ -196,7 +201,7 @@ impl Up {
         let faults = FaultController::new(cluster.nodes.iter().map(|node| node.id));
         let mut children = Children::start(recipes, &env, &faults)?;
         let outcome = tokio::select! {
-            outcome = self.work(&cluster, adopts, &faults, &console) => outcome,
+            outcome = self.work(&cluster, adopts, &faults, &console, &connector) => outcome,
             failure = children.none_starts() => Err(failure),
             () = stop.asked() => Ok(()),
         };
@@ -213,9 +218,10 @@ impl Up {
         adopts: bool,
         faults: &FaultController,
         console: &Console,
+        connector: &Connector,
     ) -> Result<(), Failure> {
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
-        let client = keyless(Client::new(apis, TIMEOUT));
+        let client = keyless(connector.client(apis, TIMEOUT));
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
         let ready = readiness::majority(&client, &ids, self.once).await?;
         let ready: Vec<String> = ready
@@ -231,7 +237,7 @@ impl Up {
             }
         } else {
             self.rules
-                .compare(&keyless(Client::new(ready.clone(), TIMEOUT)))
+                .compare(&keyless(connector.client(ready.clone(), TIMEOUT)))
                 .await?;
         }
 
@@ -256,11 +262,11 @@ impl Up {
             None
         };
 
-        let shown = match self.demonstrate(ready, kept_epochs).await {
+        let shown = match self.demonstrate(ready, kept_epochs, connector).await {
             // Keep the cluster running: the demonstration may have failed only because users have added their
             // own data.
             Err(failure) if !self.once => {
-                errln!("The demonstration ended early: {failure}");
+                errln!("The demonstration ended early: {}", failure.message.printed());
                 false
             }
             outcome => outcome?,
@@ -271,7 +277,7 @@ impl Up {
                 None if self.live => live.run(live.prepare().await?, true).boxed_local(),
                 None => return Ok(()),
             };
-            return narrated(self.narrator(cluster, faults).await, console, trading).await;
+            return narrated(self.narrator(cluster, faults, connector).await, console, trading).await;
         }
 
         // Without --live, an error matters only once a user turns trading on in the web page.
@@ -281,7 +287,7 @@ impl Up {
             false => None,
         };
         // Scripts begin when they see the next lines, so the narrator must be watching by then.
-        let narrator = self.narrator(cluster, faults).await;
+        let narrator = self.narrator(cluster, faults, connector).await;
         outln!(
             "\nOpen {0}/ in a browser.\n\
              The API is on every node: POST {0}/api/<service>/<action>, described in /api/openapi.json.\n\
@@ -300,12 +306,12 @@ impl Up {
             if let Some(next) = next
                 && let Err(failure) = live.run(next, self.live).await
             {
-                errln!("{failure}");
+                errln!("{}", failure.message.printed());
             }
             if let Some(street) = street
                 && let Err(failure) = street.run(self.live_epochs, &self.agent).await
             {
-                errln!("The street has stopped trading: {failure}");
+                errln!("The street has stopped trading: {}", failure.message.printed());
             }
             std::future::pending().await
         };
@@ -318,6 +324,7 @@ impl Up {
         &self,
         ready: Vec<String>,
         kept_epochs: Result<Option<usize>, Failure>,
+        connector: &Connector,
     ) -> Result<bool, Failure> {
         if self.no_demo || self.market {
             return Ok(false);
@@ -329,7 +336,7 @@ impl Up {
             return Ok(false);
         }
 
-        let client = with_notices(keyless(Client::new(ready, TIMEOUT)));
+        let client = with_notices(keyless(connector.client(ready, TIMEOUT)));
         let Some(proof) = demo::run(&client, &self.place.data, self.demo_epochs, self.demo).await? else {
             return Ok(false);
         };
@@ -337,11 +344,16 @@ impl Up {
         Ok(true)
     }
 
-    async fn narrator(&self, cluster: &Cluster, faults: &FaultController) -> Option<Narrator> {
+    async fn narrator(
+        &self,
+        cluster: &Cluster,
+        faults: &FaultController,
+        connector: &Connector,
+    ) -> Option<Narrator> {
         if self.quiet {
             return None;
         }
-        Some(Narrator::new(cluster, &self.place.data, faults).await)
+        Some(Narrator::new(cluster, &self.place.data, faults, connector).await)
     }
 
     /// Example commands to copy. `shown` means that the demonstration has run, so its data exists.

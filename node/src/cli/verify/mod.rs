@@ -297,7 +297,7 @@ impl Verify {
             }
             match &verdict {
                 Ok(words) => report["verdict"] = json!(words),
-                Err(failure) => report["error"] = json!(failure.to_string()),
+                Err(failure) => report["error"] = json!(failure.message.printed()),
             }
             client::print(&report, false)?;
         } else if let Ok(words) = &verdict {

@@ -35,7 +35,11 @@ pub async fn begin_with(client: &Session, data: &Path, rules: u32) -> Result<Str
             return Ok(String::new());
         }
         if !poll.again().await {
-            return Ok(format!("Rules {} are in force.{}", known.in_force, hint(&known)));
+            return Ok(format!(
+                "Rules {} are in force.{}",
+                known.in_force,
+                hint(&known).printed()
+            ));
         }
     }
 }

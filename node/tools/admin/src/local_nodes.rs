@@ -5,9 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use causes::Failure;
+use causes::{Explain, Failure, Kind};
 use config::{Cluster, identity};
-use gridseal_client::{Client, Error};
+use gridseal_client::Connector;
 use ledger::{Genesis, NodeId};
 use protocol::request;
 use protocol::response::node::status::Status;
@@ -40,8 +40,12 @@ pub fn ids(data: &Path) -> Vec<NodeId> {
 
 /// The answers to `cluster.status` of those nodes of the cluster file that are running and belong to this
 /// genesis.
-pub async fn running(cluster: &Cluster, genesis: &Genesis) -> Result<BTreeMap<NodeId, Status>, Failure> {
-    let client = Client::new(dial_out::callable_apis(cluster), Duration::from_secs(2));
+pub async fn running(
+    cluster: &Cluster,
+    genesis: &Genesis,
+    connector: &Connector,
+) -> Result<BTreeMap<NodeId, Status>, Failure> {
+    let client = connector.client(dial_out::callable_apis(cluster), Duration::from_secs(2));
     let statuses = readable(client.fetch_local_all(&request::cluster::Status::new()).await?)?;
     let ours = statuses.filter(|status| status.cluster.0 == genesis.cluster());
     Ok(ours.map(|status| (status.node, status)).collect())
@@ -52,14 +56,19 @@ pub async fn running(cluster: &Cluster, genesis: &Genesis) -> Result<BTreeMap<No
 ///
 /// # Errors
 /// If there are only malformed ones. A cluster of an older release would otherwise seem to be stopped.
-pub fn readable<T>(responses: Vec<Result<T, Error>>) -> Result<impl Iterator<Item = T>, Error> {
+pub fn readable<T, E: Explain + Clone>(responses: Vec<Result<T, E>>) -> Result<impl Iterator<Item = T>, E> {
     let has_readable = responses.iter().any(Result::is_ok);
     for response in &responses {
-        if let Err(error @ Error::Impossible(_)) = response {
+        if let Err(error) = response
+            && error.kind() == Kind::Usage
+        {
             if !has_readable {
                 return Err(error.clone());
             }
-            text::note(&format!("warning: a node's response was ignored: {error}"));
+            text::note(&format!(
+                "warning: a node's response was ignored: {}",
+                error.message().printed()
+            ));
         }
     }
     Ok(responses.into_iter().flatten())
@@ -67,6 +76,8 @@ pub fn readable<T>(responses: Vec<Result<T, Error>>) -> Result<impl Iterator<Ite
 
 #[cfg(test)]
 mod tests {
+    use gridseal_client::Error;
+
     use super::*;
 
     #[test]

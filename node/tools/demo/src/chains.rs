@@ -56,7 +56,7 @@ pub(super) async fn compare(client: &Session) -> Result<Chain, Failure> {
                 status = printed("status")
             )));
         }
-        waiting.on(&format!(
+        waiting.on(format!(
             "certificates: the nodes have {far:?} of {longest} blocks certified"
         ));
     }

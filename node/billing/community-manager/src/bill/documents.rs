@@ -73,6 +73,6 @@ pub async fn write_recorded(
             .iter()
             .for_each(|progress| progress.add(invoices.len() as u64));
     }
-    progress.iter().for_each(Progress::finish);
+    progress.iter().for_each(reporter::Progress::finish);
     write_tables(staging, &rows, false)
 }

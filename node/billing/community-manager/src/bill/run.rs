@@ -4,12 +4,11 @@ use std::time::Duration;
 
 use ::community::{Invoice, Month, Proof};
 use causes::{Accepted, Failure, Kind, complete, printed};
-use gridseal_client::{ApiRequest, Error};
+use gridseal_client::ApiRequest;
 use protocol::Call;
 use protocol::request::community;
 use protocol::response::books::community::{ListedRun, RecordedRuns};
 use protocol::response::books::run::{BillingRun, MISSING_VALUES, Polled};
-use reporter::Progress;
 use serde::de::DeserializeOwned;
 use session::poll::Poll;
 use session::wait_notice::WaitNotice;
@@ -121,7 +120,7 @@ impl<'a> Requests<'a> {
                     printed("status")
                 )));
             }
-            notice.on(&terminal::printable(&why));
+            notice.on(&why);
         }
     }
 
@@ -169,19 +168,23 @@ impl<'a> Requests<'a> {
         let mut shown = 0;
         let notice = WaitNotice::new(self.deployment.client.reporter());
         let result = loop {
-            let body = client.call(self.node, &request).await.and_then(|response| {
-                self.node = (0..client.len())
-                    .find(|node| client.address(*node) == response.node)
-                    .unwrap_or(0);
-                match response.code() {
-                    "cannot_bill" => Err(Error::Refused(format!(
-                        "{}: {}",
-                        self.deployment.file.display(),
-                        response.reason().printed()
-                    ))),
-                    _ => response.parse::<Polled<T>>(&request.action),
-                }
-            });
+            let body = client
+                .call(self.node, &request)
+                .await
+                .map_err(Failure::from)
+                .and_then(|response| {
+                    self.node = (0..client.len())
+                        .find(|node| client.address(*node) == response.node)
+                        .unwrap_or(0);
+                    match response.code() {
+                        "cannot_bill" => Err(Failure::refused(format!(
+                            "{}: {}",
+                            self.deployment.file.display(),
+                            response.reason().printed()
+                        ))),
+                        _ => Ok(response.parse::<Polled<T>>(&request.action)?),
+                    }
+                });
             let (done, total) = match body {
                 Ok(Polled {
                     result: Some(result), ..
@@ -201,6 +204,6 @@ impl<'a> Requests<'a> {
         if let Some(progress) = progress {
             progress.finish();
         }
-        Ok(result?)
+        result
     }
 }

@@ -13,6 +13,7 @@ use community_manager::bill::folder::Staging;
 use community_manager::bill::run::Requests;
 use community_manager::bill::{checks, warnings};
 use community_manager::deployment::{self, Deployment};
+use gridseal_client::Connector;
 use ledger::Role;
 use proofs::bill::invoice::{self, kwh};
 use proofs::table;
@@ -36,7 +37,7 @@ const CONTRARY: &str = "contrary to their meter's `direction`";
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The community file.
-    #[arg(default_value = session::FILE)]
+    #[arg(default_value = deployment::FILE)]
     file: PathBuf,
     /// The month, in the community's time zone, such as 2026-11.
     #[arg(long, value_name = "YYYY-MM")]
@@ -84,9 +85,9 @@ struct Remarks {
 }
 
 impl Command {
-    pub(super) async fn run(self) -> Result<(), Failure> {
+    pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         tokio::select! {
-            outcome = self.bill() => outcome,
+            outcome = self.bill(connector) => outcome,
             // Dropping the other branch removes its unfinished files.
             _ = tokio::signal::ctrl_c() => Err(Failure::unavailable(
                 "interrupted; repeat the command, which never bills a month twice".to_owned(),
@@ -94,13 +95,13 @@ impl Command {
         }
     }
 
-    async fn bill(&self) -> Result<(), Failure> {
+    async fn bill(&self, connector: &Connector) -> Result<(), Failure> {
         let role = if self.is_final {
             Role::Operator
         } else {
             Role::Reader
         };
-        let deployment = self.target.open(&self.file, role).await?;
+        let deployment = self.target.open(&self.file, role, connector).await?;
         let mut requests = Requests::new(&deployment, self.month);
         let mut folder = self.out.join(self.month.to_string());
         match requests.recorded().await? {
@@ -207,12 +208,6 @@ impl Command {
         found: &[Report],
     ) -> Result<BillingRun, Failure> {
         let not_billed = format!("{}: {} was not billed", self.file.display(), self.month);
-        if run.causes.is_none() {
-            return Err(Failure::refused(format!(
-                "{not_billed}: the node runs an earlier release, which doesn't check a run. Name an upgraded one with --node"
-            )));
-        }
-
         let accepted = self.accepted();
         let open = accepted.open(found);
         if !open.is_empty() {

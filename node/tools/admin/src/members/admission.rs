@@ -5,7 +5,6 @@ use std::path::Path;
 use causes::Failure;
 use config::identity::card::Card;
 use config::identity::{self, key_x};
-use gridseal_client::ApiResponse;
 use ledger::NodeId;
 use protocol::request::cluster;
 use protocol::response::books::write::Pending;
@@ -56,7 +55,7 @@ pub async fn is_admin(client: &Session, data: &Path) -> Result<bool, Failure> {
 }
 
 /// The number of admins who have yet to sign one of the actions.
-pub fn missing_admins(responses: &[ApiResponse]) -> Result<u32, Failure> {
+pub fn missing_admins(responses: &[session::Response]) -> Result<u32, Failure> {
     let mut pending = responses.iter().filter(|response| response.pending().is_some());
     pending.try_fold(0, |largest, response| {
         Ok(response.decode::<Pending>()?.missing.admins.max(largest))

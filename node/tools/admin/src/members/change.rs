@@ -64,7 +64,7 @@ pub async fn wait(client: &Session, id: u64, goal: Membership) -> Result<(), Fai
         if !poll.again().await {
             return Err(Failure::unavailable(format!("node {id}: {ORDERED}")));
         }
-        notice.on(&format!("node {id}: {ORDERED}"));
+        notice.on(format!("node {id}: {ORDERED}"));
     }
 }
 

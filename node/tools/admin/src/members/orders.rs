@@ -115,6 +115,6 @@ pub async fn order(client: &Session, data: &Path, id: u64, task: AdminTask) -> R
         if !is_temporary || !poll.again().await {
             return Ok(response.parse(cluster::Order::NAME)?);
         }
-        notice.on(&format!("node {id}: {}", response.message()));
+        notice.on(format!("node {id}: {}", response.message()));
     }
 }

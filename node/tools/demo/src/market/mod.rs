@@ -14,7 +14,7 @@ use community::money::CENT;
 use config::{Cluster, SHIPPED, identity};
 use formatting::decimal;
 use futures::future::join_all;
-use gridseal_client::{ApiRequest, Client};
+use gridseal_client::ApiRequest;
 use protocol::request::{asset, balancing, market};
 use server::base::seams::{Clock as _, SystemClock};
 use session::Session;
@@ -162,7 +162,10 @@ impl<'a> StreetMarket<'a> {
             let unsealed = fills.iter().filter(|fill| !fill.sealed);
             sites.push(Site {
                 node: node.id,
-                client: Session::new(Client::new([node.api.clone()], epoch), client.reporter().clone()),
+                client: Session::new(
+                    client.connector().client([node.api.clone()], epoch),
+                    client.reporter().clone(),
+                ),
                 houses,
                 unreported: unsealed.map(|fill| fill.epoch).chain([current + 1]).collect(),
             });

@@ -14,7 +14,7 @@ use causes::Failure;
 use config::identity::{self, public, sign_envelope};
 use ed25519_dalek::SigningKey;
 use futures::future::{try_join, try_join_all};
-use gridseal_client::{ApiRequest, Client, new_nonce};
+use gridseal_client::{ApiRequest, new_nonce};
 use ledger::base::canonical::Canonical as _;
 use ledger::{Action, ClusterId, Role, SealPolicy};
 use protocol::ErrorBody;
@@ -56,7 +56,11 @@ pub(super) async fn run(setup: &Setup, duration: Option<Duration>) -> Result<Fin
     let genesis = identity::load_genesis(&cluster.path("data"))?;
     let client_of = |key| {
         let nodes = (0..cluster.client.len()).map(|node| cluster.client.address(node).to_owned());
-        let client = Client::new(nodes, Duration::from_secs(120)).with_key(key, Some(&genesis));
+        let client = cluster
+            .client
+            .connector()
+            .client(nodes, Duration::from_secs(120))
+            .with_key(key, Some(&genesis));
         Session::new(client, cluster.client.reporter().clone())
     };
     let [hostile, other] = [1, 2].map(|n| SigningKey::from_bytes(&[n; 32]));
