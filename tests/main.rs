@@ -12,6 +12,7 @@ mod docs;
 mod forward;
 mod import;
 mod layers;
+mod libraries;
 mod parties;
 mod recovery;
 mod source;

@@ -259,7 +259,7 @@ impl List {
             .grants
             .iter()
             .map(|grant| [grant.key.as_str(), &grant.role, &grant.scope]);
-        let row = |cells: [&str; 3]| Vec::from(cells.map(|cell| terminal::printable(cell).into_owned()));
+        let row = |cells: [&str; 3]| Vec::from(cells.map(|cell| formatting::printable(cell).into_owned()));
         let rows = Vec::from_iter(admins.chain(gateways).chain(grants).map(row));
         outln!("{}", table::render(&["key", "role", "scope"], &[], &rows));
         Ok(())

@@ -6,10 +6,10 @@ use std::path::Path;
 
 use books::verify::{TrustedKeys, seals};
 use causes::Failure;
+use formatting::thousands;
 use ledger::model::seal::Seal;
 use ledger::query::consistency::History;
 use study::{InputsFound, Results, SealFigures, Seals};
-use terminal::thousands;
 
 /// The file in a folder of results that has the proofs, one a line.
 pub const CERTIFICATES: &str = "certificates.ndjson";

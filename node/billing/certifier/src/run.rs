@@ -5,9 +5,9 @@ use std::ops::Range;
 use std::path::Path;
 
 use causes::Failure;
+use formatting::thousands;
 use session::Session;
 use study::Certification;
-use terminal::thousands;
 
 use crate::comparison::{self, Compared};
 use crate::group;

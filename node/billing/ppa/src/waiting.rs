@@ -1,7 +1,7 @@
 //! Reads the requests about PPAs that wait for signatures, and describes them.
 
 use causes::Failure;
-use formatting::shell_word as quoted;
+use formatting::{cents, kwh, shell_word as quoted};
 use gridseal_client::missing_in_words;
 use ledger::model::contract::{Change, Delivery, Direction, Terms};
 use ledger::{Action, ContractId, Digest, Epoch};
@@ -11,7 +11,6 @@ use protocol::response::books::write::Missing;
 use serde_json::json;
 use session::Session;
 use session::pending::action as decode_action;
-use terminal::{cents, kwh};
 
 use crate::calendar::Calendar;
 use crate::wording::names;

@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use causes::Command;
-use formatting::abridged_list;
+use formatting::{abridged_list, thousands};
 use import::Window;
 use session::seal_right;
-use terminal::thousands;
 
 use crate::EPOCH_MS;
 

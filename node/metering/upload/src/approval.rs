@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use causes::Failure;
+use formatting::thousands;
 use gridseal_client::ApiRequest;
 use import::{Change, Window};
 use ledger::model::allowance::Allowance;
@@ -12,7 +13,6 @@ use protocol::request::access::Withdraw;
 use protocol::response::Hex;
 use session::Session;
 use session::idempotency::random_key;
-use terminal::thousands;
 
 /// A batch that waits for consent.
 pub struct Waiting {

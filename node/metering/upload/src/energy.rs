@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use terminal::kwh;
+use formatting::kwh;
 
 /// The watt-hours of all meters.
 #[derive(Default)]

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use formatting::thousands;
 use import::{are_namesakes, tidy};
 use meters::{Clock, Coverage, Report, Value};
-use terminal::thousands;
 
 /// Meters and values that are named one by one.
 const NAMED: usize = 20;

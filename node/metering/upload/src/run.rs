@@ -9,13 +9,14 @@ use std::mem::take;
 use std::ops::RangeInclusive;
 
 use ::causes::Failure;
+use formatting::thousands;
 use import::{Adjoining, Change, Counts, Entry, Findings, Overruled, Planner, Shares, Stored, Window};
 use protocol::request::cluster::Status;
 use serde_json::json;
 use session::Session;
 use session::seal_right;
 use session::sealing::EpochList;
-use terminal::{causes, text, thousands};
+use terminal::{causes, text};
 
 use crate::advice::{self, LateMeters};
 use crate::approval::Remainder;

@@ -5,14 +5,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use causes::{Command, Failure, Remedy, Report, printed};
-use formatting::{abridged_list, plural};
+use formatting::{abridged_list, plural, thousands};
 use import::{
     Cause, Extent, LabelFate, Namesakes, Overruled, PartialChange, Precedence, Question, Reversal, Source,
 };
 use meters::Clock;
 use meters::overlap::Fate;
 use protocol::id_text::quoted_id;
-use terminal::thousands;
 
 /// The number of labels whose fates are named one by one.
 const MAX_LABELS: usize = 20;

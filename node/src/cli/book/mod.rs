@@ -186,7 +186,7 @@ impl Book {
         }
 
         // The value is booked even if sealing has failed.
-        outln!("{}", terminal::printable(&sentences.join(" ")));
+        outln!("{}", formatting::printable(&sentences.join(" ")));
         sealed?;
         if seals {
             sealing::seal_changed_caps(client, 0).await?;

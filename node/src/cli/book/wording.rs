@@ -1,10 +1,10 @@
 //! The sentences of `gridseal book` about values.
 
 use causes::Failure;
+use formatting::kwh;
 use import::Total;
 use import::single_value::{NeedsLabel, Plan, Value};
 use meters::Flow;
-use terminal::kwh;
 
 pub(in crate::cli) fn value(value: Value) -> String {
     match value.flow {

@@ -53,7 +53,7 @@ async fn call(client: &Session, request: &ApiRequest) -> Value {
         }
     };
     let notes = notes(&request.action, &answer);
-    let mut lines = Vec::from_iter(notes.iter().map(|note| terminal::printable(note).into_owned()));
+    let mut lines = Vec::from_iter(notes.iter().map(|note| formatting::printable(note).into_owned()));
     let refusal = (!answer.is_ok()).then(|| answer.clone().ok(&request.action));
     let refusal = refusal.and_then(Result::err).map(Failure::from);
     lines.extend(refusal.as_ref().map(|failure| failure.message.printed()));

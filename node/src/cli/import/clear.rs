@@ -2,6 +2,7 @@
 
 use causes::Failure;
 use clap::{ArgGroup, Args};
+use formatting::thousands;
 use import::clearing::{Disposition, Plan, would_clear};
 use import::{Conflicts, Window, tidy};
 use jiff::tz::TimeZone;
@@ -12,7 +13,7 @@ use serde_json::json;
 use session::Session;
 use session::epoch_clock::{EpochClock, LAST};
 use session::seal_right;
-use terminal::{outln, text, thousands};
+use terminal::{outln, text};
 use upload::EPOCH_MS;
 use upload::approval::Remainder;
 use upload::lookup::{Lookup, batches, new_meters};
@@ -200,7 +201,7 @@ impl Request<'_> {
         outln!(
             "Cleared {} of {} from {} to {} ({}).",
             values(cleared),
-            terminal::printable(self.meter),
+            formatting::printable(self.meter),
             clock.moment(epochs.start),
             clock.moment(epochs.end),
             self.period.zone

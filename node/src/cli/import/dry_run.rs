@@ -119,7 +119,7 @@ struct Lines {
 
 impl Lines {
     fn push(&mut self, value: &Value) {
-        self.text.push_str(&terminal::printable(
+        self.text.push_str(&formatting::printable(
             &serde_json::to_string(value).unwrap_or_default(),
         ));
         self.text.push('\n');

@@ -48,7 +48,7 @@ impl Profiles {
             for side in (0..2).filter(|side| totals[*side] > 0.0 || is_idle && *side == 0) {
                 let flow = if is_idle { "–" } else { ["drawn", "fed in"][side] };
                 let mut row = [&**meter, &**label, flow]
-                    .map(|cell| terminal::printable(cell).into_owned())
+                    .map(|cell| formatting::printable(cell).into_owned())
                     .to_vec();
                 row.push(format!("{:.3}", totals[side] / 1e3));
                 row.extend(profile.watt_hours[side].iter().zip(profile.quarters).map(

@@ -9,12 +9,13 @@ use std::path::PathBuf;
 
 use causes::Failure;
 use clap::Args;
+use formatting::thousands;
 use gridseal_client::Connector;
 use import::Files;
 use ledger::Role;
 use session::Session;
 use session::{seal_right, zone};
-use terminal::{outln, text, thousands};
+use terminal::{outln, text};
 use upload::lookup;
 use upload::run::Booking;
 use upload::sources::Sources;

@@ -100,7 +100,7 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
     };
     outln!(
         "\nNothing was booked. {next} read such files with --layout {}",
-        terminal::printable(&target)
+        formatting::printable(&target)
     );
     Ok(())
 }

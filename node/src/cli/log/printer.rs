@@ -112,7 +112,7 @@ impl<'a> Printer<'a> {
     }
 
     fn write(&mut self, line: &str) -> Result<(), Failure> {
-        match writeln!(io::stdout().lock(), "{}", terminal::printable(line)) {
+        match writeln!(io::stdout().lock(), "{}", formatting::printable(line)) {
             Ok(()) => {}
             Err(error) if error.kind() == ErrorKind::BrokenPipe => self.is_closed = true,
             Err(error) => return Err(Failure::broken(format!("standard output: {error}"))),

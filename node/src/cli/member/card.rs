@@ -106,7 +106,7 @@ fn add_to_files_only(addition: &Addition<'_>, why: &Failure) -> Result<(), Failu
         Kind::Usage => "no node could be reached with the certificates that you had".to_owned(),
         _ => why.message.printed(),
     };
-    errln!("No leader answered: {}.", terminal::printable(&cause));
+    errln!("No leader answered: {}.", formatting::printable(&cause));
     errln!(
         "Nothing was checked with the cluster or signed. The card has the keys that you last accepted for node {id}, so your files were \
          updated. If that node has moved, a majority of the admins must repeat this command once there is a leader, also after a recovery."

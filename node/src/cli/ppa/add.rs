@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use causes::{Command, Failure, printed};
 use clap::Args;
-use formatting::quantity;
+use formatting::{cents, kwh, quantity};
 use gridseal_client::Connector;
 use ledger::model::contract::WHOLE_SHARE;
 use ppa::conflicts::{self, Effect};
@@ -19,7 +19,6 @@ use protocol::response::books::contract::{Offer, WrittenContract};
 use protocol::response::books::ppa::{Ppa, Version};
 use session::ppas;
 use terminal::text::{self, say};
-use terminal::{cents, kwh};
 
 use super::options::Options;
 use super::{place, resealing};

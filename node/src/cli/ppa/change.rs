@@ -4,7 +4,7 @@ use std::slice;
 
 use causes::{Command, Failure, complete, printed};
 use clap::{ArgGroup, Args};
-use formatting::quantity;
+use formatting::{cents, kwh, quantity};
 use gridseal_client::Connector;
 use ppa::conflicts::{self, Effect};
 use ppa::editor::Editor;
@@ -17,7 +17,6 @@ use protocol::response::books::ppa::{Ppa, Version};
 use protocol::response::books::write::Pending;
 use session::Response;
 use terminal::text::{self, say};
-use terminal::{cents, kwh};
 
 use super::options::Options;
 use super::{resealing, rivals};

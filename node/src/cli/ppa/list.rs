@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use causes::{Command, Failure, printed};
 use clap::Args;
+use formatting::{cents, kwh};
 use gridseal_client::Connector;
 use ledger::Role;
 use ledger::model::contract::Change;
@@ -19,8 +20,8 @@ use protocol::response::books::ppa::{Ppa, Version};
 use session::Session;
 use session::epoch_clock::EpochClock;
 use session::ppas;
+use terminal::outln;
 use terminal::text::{self, say};
-use terminal::{cents, kwh, outln};
 
 use super::options::TIMEOUT;
 use crate::cli::printed_commands::quoted;
@@ -303,7 +304,7 @@ fn rows(ppa: &Ppa, calendar: &Calendar) -> Vec<Vec<String>> {
         rows.push(
             cells
                 .iter()
-                .map(|cell| terminal::printable(cell).into_owned())
+                .map(|cell| formatting::printable(cell).into_owned())
                 .collect(),
         );
         end = end.min(start);

@@ -1,11 +1,11 @@
 //! Warns that a waiting change shows its price to the third parties who must approve it.
 
+use formatting::cents;
 use ppa::editor::Editor;
 use ppa::wording::names;
 use protocol::response::books::ppa::Ppa;
 use protocol::response::books::write::Pending;
 use session::ppas;
-use terminal::cents;
 use terminal::text::say;
 
 /// The time that the suggested date leaves the other side for its approval.

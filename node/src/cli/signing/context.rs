@@ -6,13 +6,13 @@
 use std::collections::BTreeSet;
 
 use causes::{Failure, complete};
+use formatting::thousands;
 use proofs::epoch_text;
 use protocol::request;
 use protocol::response::books::contract::Offer;
 use protocol::response::node::pending::{PendingValues, WaitingAction};
 use server::api::quoted_id;
 use session::Session;
-use terminal::thousands;
 
 /// Turns a cluster's epochs into dates.
 #[derive(Clone, Copy)]

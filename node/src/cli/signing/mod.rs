@@ -50,7 +50,7 @@ impl Connection {
 
 /// Prints a line with its control characters escaped, because it contains other parties' text.
 fn say(line: &str) {
-    outln!("{}", terminal::printable(line));
+    outln!("{}", formatting::printable(line));
 }
 
 /// Prints a sentence, and indented below it the dates of its epochs and its notes.

@@ -15,6 +15,7 @@ use certifier::results::CERTIFICATES;
 use certifier::run::certify;
 use clap::Args;
 use config::identity;
+use formatting::thousands;
 use gridseal_client::Connector;
 use jiff::civil::Date;
 use ledger::Role;
@@ -23,7 +24,7 @@ use protocol::request::cluster;
 use session::Session;
 use session::rules;
 use study::{Certification, Study};
-use terminal::{outln, thousands};
+use terminal::outln;
 
 use crate::cli::support::{client, meter_client};
 
@@ -96,7 +97,7 @@ impl Certify {
             thousands(compared.count.into())
         );
         for note in &firm_notes {
-            outln!("{}", terminal::printable(note));
+            outln!("{}", formatting::printable(note));
         }
         outln!(
             "To check the results without the cluster: {}",

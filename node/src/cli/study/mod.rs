@@ -124,15 +124,15 @@ fn compare(file: &Path, out: &Path, supplied: &study::Supplied) -> Result<Study,
     outln!("{}", compared(&study, &assessment));
     outln!(
         "\n{} has the tables. Report: {}",
-        terminal::printable(&out.to_string_lossy()),
-        terminal::printable(&out.join("report.html").to_string_lossy())
+        formatting::printable(&out.to_string_lossy()),
+        formatting::printable(&out.join("report.html").to_string_lossy())
     );
     Ok(study)
 }
 
 /// Renders a table with one row for each variant.
 fn compared(study: &Study, assessment: &Assessment) -> String {
-    let currency = terminal::printable(&study.variants[0].0.community.currency);
+    let currency = formatting::printable(&study.variants[0].0.community.currency);
     let decimals = community::currency::decimals(&currency) as usize;
     let money = |millionths: i64| format!("{:.decimals$}", millionths as f64 / 1e6);
     let percent =
@@ -145,11 +145,11 @@ fn compared(study: &Study, assessment: &Assessment) -> String {
         let all = sum(&outcome.accounts);
         let figures = assessment.total(place);
         let mut row = vec![
-            terminal::printable(&variant.name).into_owned(),
+            formatting::printable(&variant.name).into_owned(),
             money(all.bill),
             money(figures.saving),
-            terminal::whole_kwh(all.bought),
-            terminal::whole_kwh(all.from_grid),
+            formatting::whole_kwh(all.bought),
+            formatting::whole_kwh(all.from_grid),
             percent(figures.self_sufficiency()),
             percent(figures.self_consumption()),
             money(figures.saving_by_trading),

@@ -33,7 +33,7 @@ pub(super) fn bill(verdict: &Verdict, has_earlier: bool) -> String {
     if proof.causes().is_empty()
         && let Some(gaps) = proof.meter_gaps()
     {
-        words += &format!("\nNote: {}.", terminal::printable(&gaps));
+        words += &format!("\nNote: {}.", formatting::printable(&gaps));
     }
 
     for compared in &verdict.invoices {
@@ -94,7 +94,7 @@ fn sellers_invoice(compared: &ComparedInvoice) -> String {
     );
 
     // The page's own texts must not be able to add a line.
-    Vec::from_iter(lines.iter().map(|line| terminal::printable(line))).join("\n")
+    Vec::from_iter(lines.iter().map(|line| formatting::printable(line))).join("\n")
 }
 
 pub(super) fn community(run: &Run) -> String {
@@ -128,13 +128,13 @@ pub(super) fn community(run: &Run) -> String {
     }
     let letterheads = all.iter().filter_map(|proved| proved.letterhead.as_ref());
     for sentence in BTreeSet::from_iter(letterheads.filter_map(invoice::Letterhead::acceptance)) {
-        words += &format!("{}\n", terminal::printable(&sentence));
+        words += &format!("{}\n", formatting::printable(&sentence));
     }
 
     for account in accounts(verified) {
         words += &format!(
             "NOT PROVED, so check before paying, {}\n",
-            terminal::printable(&account)
+            formatting::printable(&account)
         );
     }
     words

@@ -288,7 +288,7 @@ impl Verify {
     fn print(&self, verdict: Result<String, Failure>, flags: &[(&str, bool)]) -> Result<(), Failure> {
         let verdict = verdict.map_err(text::printable_failure);
         let verdict =
-            verdict.map(|words| Vec::from_iter(words.split('\n').map(terminal::printable)).join("\n"));
+            verdict.map(|words| Vec::from_iter(words.split('\n').map(formatting::printable)).join("\n"));
 
         if self.json {
             let mut report = json!({"valid": verdict.is_ok()});

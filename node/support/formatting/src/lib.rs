@@ -7,11 +7,16 @@
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
 pub mod currency;
+mod escape;
 pub mod name;
+mod numbers;
 pub mod quantity;
 pub mod zone;
 
 use std::fmt::Display;
+
+pub use escape::printable;
+pub use numbers::{cents, kwh, thousands, whole_kwh};
 
 /// Joins items with commas: `a, b, c`.
 pub fn list(items: impl IntoIterator<Item = impl Display>) -> String {

@@ -3,11 +3,12 @@
 use std::io::IsTerminal as _;
 
 use causes::Command;
+use formatting::thousands;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use parking_lot::Mutex;
 use reporter::{Event, Reporter, Task};
 
-use crate::{errln, text, thousands};
+use crate::{errln, text};
 
 /// A reporter that prints. `write` gives each command in a message the form that the user can paste.
 pub fn printer(write: fn(&Command) -> String) -> Reporter {

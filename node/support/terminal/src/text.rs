@@ -1,8 +1,7 @@
 //! Prints sentences that contain commands and text from users' files.
 
 use causes::Failure;
-
-use crate::printable;
+use formatting::printable;
 
 /// Prints a line to standard error.
 pub fn note(line: &str) {

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use causes::Failure;
+use formatting::thousands;
 use proofs::table;
 use serde_json::{Value, json};
-use terminal::thousands;
 
 use super::check::Checked;
 use super::latency::Latencies;

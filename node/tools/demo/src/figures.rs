@@ -11,13 +11,12 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use causes::Failure;
-use formatting::decimal;
+use formatting::{decimal, thousands, whole_kwh};
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use protocol::request::{balancing, contract};
 use protocol::response::Sum;
 use protocol::response::books::balance::AnyBalance;
 use session::Session;
-use terminal::{thousands, whole_kwh};
 
 use super::history;
 use super::street::{GRID, GROUP};

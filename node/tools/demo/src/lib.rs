@@ -20,8 +20,9 @@ mod week;
 use std::path::Path;
 
 use causes::{Failure, Kind};
+use formatting::thousands;
 use session::Session;
-use terminal::{errln, outln, thousands};
+use terminal::{errln, outln};
 use tokio::time::Instant;
 
 use self::street::Street;

@@ -3,7 +3,7 @@
 
 use std::fmt::Display;
 
-use formatting::counted;
+use formatting::{cents, counted, kwh};
 use jiff::ZonedDateTime;
 use jiff::tz::TimeZone;
 use ledger::market::Cleared;
@@ -13,7 +13,6 @@ use ledger::model::estimate::is_mark;
 use ledger::{Action, AssetId, Epoch, Ledger, Outcome, RosterBatch, Settlement, Statement};
 use protocol::id_text::quoted_id;
 use server::api::summary;
-use terminal::{cents, kwh};
 
 use crate::effects::Effects;
 

@@ -24,7 +24,6 @@ const YEAR_MS: u64 = 365 * 86_400_000;
 /// What is probably wrong with a write.
 #[derive(Serialize)]
 #[serde(untagged)]
-#[expect(missing_docs, reason = "each variant describes its fields")]
 pub(in crate::cli::call) enum Slip {
     /// `count` plain numbers of a parameter look like another unit. The first is `value`.
     DoubtfulUnit {

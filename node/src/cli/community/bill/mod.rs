@@ -305,7 +305,7 @@ impl Command {
         let columns = if previous.is_empty() { 5 } else { 8 };
         let row = |invoice: &Invoice| {
             let mut cells = vec![
-                terminal::printable(&invoice.member).into_owned(),
+                formatting::printable(&invoice.member).into_owned(),
                 kwh(invoice.energy.from_community),
                 kwh(invoice.energy.to_community),
                 money(
@@ -326,7 +326,7 @@ impl Command {
         };
         let pays = format!(
             "pays {}",
-            terminal::printable(&deployment.operation.terms.currency)
+            formatting::printable(&deployment.operation.terms.currency)
         );
         let [bought, sold, paid] =
             ["bought", "sold", "total"].map(|what| format!("{what} {}", month.previous()));

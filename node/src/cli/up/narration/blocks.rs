@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use formatting::thousands;
 use protocol::response::books::audit::Block;
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
 use session::certificate;
-use terminal::thousands;
 use tokio::time::Instant;
 
 use crate::cli::fault_wording::subject;

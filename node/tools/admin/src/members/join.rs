@@ -250,7 +250,7 @@ async fn fetch_genesis(
     } else {
         Failure::unavailable(format!(
             "no node sent its genesis: {}",
-            terminal::printable(&errors.join("; "))
+            formatting::printable(&errors.join("; "))
         ))
     })
 }
@@ -320,8 +320,8 @@ fn identify<'a>(
             return Err(refuse(&format!(
                 "node {} is registered at {}, and not at the card's {}; use its current card",
                 member.node,
-                terminal::printable(peer),
-                terminal::printable(&card.peer)
+                formatting::printable(peer),
+                formatting::printable(&card.peer)
             )));
         }
         if members

@@ -89,7 +89,7 @@ impl Report {
         let why = self.status.as_ref().err().filter(|_| self.body.is_some())?;
         Some(format!(
             "A node's status is unknown ({}): check the address, and use a build that is at least as new as the node's.",
-            terminal::printable(why)
+            formatting::printable(why)
         ))
     }
 
@@ -101,7 +101,7 @@ impl Report {
             .as_ref()
             .err()
             .filter(|_| split_scheme(&self.address).0)?;
-        Some(format!("No status from {}.", terminal::printable(why)))
+        Some(format!("No status from {}.", formatting::printable(why)))
     }
 
     /// The node's id and the reasons why it isn't ready. If an unknown key or another known cause explains

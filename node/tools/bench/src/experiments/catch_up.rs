@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use causes::Failure;
+use formatting::thousands;
 use serde_json::{Value, json};
 use session::poll::Poll;
-use terminal::thousands;
 use tokio::time::Instant;
 
 use super::{EUROPE, Finding};

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use causes::Failure;
+use formatting::thousands;
 use protocol::request::balancing::Balance;
 use serde_json::json;
-use terminal::thousands;
 use tokio::time::Instant;
 
 use super::{EUROPE, Finding, memory};

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use admin::members::orders;
 use causes::Failure;
-use formatting::decimal;
+use formatting::{decimal, thousands};
 use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gridseal_client::ApiRequest;
@@ -26,7 +26,6 @@ use serde_json::json;
 use server::runtime::admin_command::AdminTask;
 use session::Session;
 use session::idempotency::random_key;
-use terminal::thousands;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 

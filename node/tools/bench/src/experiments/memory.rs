@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use causes::Failure;
+use formatting::thousands;
 use serde_json::json;
-use terminal::thousands;
 
 use super::Finding;
 use crate::cluster::{Cluster, Setup};

@@ -9,11 +9,10 @@ use std::io::{self, BufWriter, Write as _};
 use std::path::Path;
 
 use causes::Failure;
-use formatting::decimal;
+use formatting::{decimal, thousands};
 use meters::EPOCH_SECONDS;
 use proofs::bill::MOST_EPOCHS;
 use serde_json::{Value, json};
-use terminal::thousands;
 use tokio::process::Command;
 use tokio::time::Instant;
 

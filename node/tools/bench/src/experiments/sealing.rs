@@ -12,9 +12,9 @@
 use std::time::Duration;
 
 use causes::Failure;
+use formatting::thousands;
 use serde_json::{Value, json};
 use session::sealing::seal_epochs;
-use terminal::thousands;
 use tokio::time::Instant;
 
 use super::Finding;

@@ -13,6 +13,7 @@ use std::time::Duration;
 use causes::Failure;
 use clap::Args;
 use config::identity;
+use formatting::thousands;
 use gridseal_client::{ApiRequest, new_nonce};
 use ledger::base::canonical::Canonical as _;
 use ledger::market::MAX_HORIZON;
@@ -24,7 +25,6 @@ use server::base::seams::{Clock as _, SystemClock};
 use session::Session;
 use session::idempotency::random_key;
 use session::poll::Poll;
-use terminal::thousands;
 use tokio::time::sleep;
 
 use self::book::{Books, MARKET, Outcome, member_id};

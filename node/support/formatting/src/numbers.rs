@@ -1,10 +1,10 @@
-//! Formats numbers for a terminal.
+//! Formats numbers for the messages of commands.
 
-use formatting::short_decimal;
+use crate::{grouped, short_decimal};
 
 /// Formats an integer with a space every three digits: 1 234 567.
 pub fn thousands(number: i128) -> String {
-    formatting::grouped(number, ' ')
+    grouped(number, ' ')
 }
 
 /// Formats watt-hours as whole kilowatt-hours, without the unit.
