@@ -199,7 +199,12 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Recover(recover) => vec![recover.place.data.clone()],
         _ => Vec::new(),
     };
-    admin::ownership::preserving(written, dispatch(command, connector)).await
+    admin::ownership::preserving(
+        written,
+        &printed_commands::reporter(),
+        dispatch(command, connector),
+    )
+    .await
 }
 
 /// Boxes each command's future. Unboxed, all of them would be inlined into one function, which every code

@@ -165,7 +165,7 @@ impl Change {
         for role in &self.roles {
             let parameters = serde_json::json!(access::Revoke::new(&self.to, role, self.on.to_string()));
             if let Some(revocation) = Revocation::of_call(access::Revoke::NAME, &parameters) {
-                revocation.check(&client, accepted, false).await?;
+                causes::note_accepted(&revocation.check(&client, accepted).await?);
             }
         }
 

@@ -44,10 +44,10 @@ enum Action {
 
 impl Rules {
     pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
-        let client = self.options.client(TIMEOUT, connector).await?;
+        let session = self.options.client(TIMEOUT, connector).await?;
         match self.action {
             Action::Show => {
-                let rules = leader::wait_briefly(&client).await?.status.rules;
+                let rules = leader::wait_briefly(&session).await?.status.rules;
                 if self.options.json {
                     return client::print(&rules, false);
                 }
@@ -58,7 +58,7 @@ impl Rules {
                 ));
             }
             Action::Adopt { rules } => {
-                let known = known(&client).await?;
+                let known = known(&session).await?;
                 let newest = known.newest;
                 if rules == 0 || newest < rules {
                     return Err(Failure::refused(format!(
@@ -66,12 +66,12 @@ impl Rules {
                         known.in_force
                     )));
                 }
-                let answer = adopt(&client, &self.options.data(), rules).await?;
+                let answer = adopt(&session, &self.options.data(), rules).await?;
                 if self.options.json {
                     return client::print(&answer.body, false);
                 }
                 match signing::pending_notice(&answer)? {
-                    Some(notice) => outln!("{notice}"),
+                    Some(notice) => outln!("{}", notice.printed()),
                     None => outln!("Rules {} are in force.", answer.decode::<write::Rules>()?.rules),
                 }
             }

@@ -21,10 +21,11 @@ use ledger::NodeId;
 use serde_json::json;
 use server::base::seams::{Clock as _, SystemClock};
 use server::cluster::recovery;
-use terminal::{errln, outln};
+use terminal::{errln, outln, text};
 
 use super::ClusterPaths;
 use super::support::{client, cluster_paths};
+use crate::cli::printed_commands::reporter;
 
 /// Write a consistent copy of a node's ledger into a new directory. Run it on the node's machine; the node
 /// can keep running.
@@ -62,7 +63,8 @@ impl Backup {
         let genesis = identity::load_genesis(&self.place.data)?;
         let lineage = identity::load_lineage(&self.place.data, &genesis)?;
         staging::check_target(&self.to)?;
-        let running = local_nodes::running(&cluster, &genesis, &connector).await?;
+        let reporter = reporter();
+        let running = local_nodes::running(&cluster, &genesis, &connector, &reporter).await?;
         let (node, disk) = choose(
             &self.place.data,
             self.id,
@@ -90,8 +92,14 @@ impl Backup {
             (None, None) => Vec::from_iter(local_nodes::disks(&self.place.data).into_keys()),
             (None, Some(_)) => Vec::new(),
         };
-        let cluster_text = cluster_text((&cluster, file.as_deref()), &genesis, &voters, goal.is_some())?;
-        let host_files = HostFiles::find(&self.place.data, file.as_deref())?;
+        let cluster_text = cluster_text(
+            (&cluster, file.as_deref()),
+            &genesis,
+            &voters,
+            goal.is_some(),
+            &reporter,
+        )?;
+        let host_files = HostFiles::find(&self.place.data, file.as_deref(), &reporter)?;
 
         let staging = Staging::create(&self.to)?;
         let repairer = Repairer {
@@ -100,8 +108,11 @@ impl Backup {
             api: cluster.node(node).map(|member| member.api.as_str()),
             status: running.get(&node),
             connector: &connector,
+            reporter: &reporter,
         };
-        let image = copy::up_to(&disk, &staging.path, goal, &repairer).await?;
+        // The error may quote the node.
+        let copied = copy::up_to(&disk, &staging.path, goal, &repairer).await;
+        let image = copied.map_err(|error| text::printable_failure(error.into()))?;
         let missing = goal.and_then(|goal| goal.missing_from(&image));
         if let Some(missing) = &missing {
             self.accept_stale(&format!("node {node} is behind: {missing}"))?;

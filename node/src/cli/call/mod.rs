@@ -174,7 +174,13 @@ impl Call {
             && let [parameters] = &write_notes::items(&body)[..]
             && let Some(revocation) = Revocation::of_call(&action, parameters)
         {
-            revocation.check(&client, &accepted, self.json).await?;
+            let checked = revocation.check(&client, &accepted).await;
+            if self.json
+                && let Err(admin::Error::KeptGrants { open }) = &checked
+            {
+                causes::print_json(open);
+            }
+            causes::note_accepted(&checked?);
         }
         let key = match self.idempotency_key.or(no_file.clone()) {
             _ if api::reads(&action) => None,

@@ -160,7 +160,9 @@ impl MakeCard {
             member_files::replace(&copy, &format!("{text}\n")).map_err(at(&copy))?;
         }
         outln!("{text}");
-        cards::warn_of_addresses(&signed, []);
+        for warning in cards::address_warnings(&signed, []) {
+            errln!("warning: {warning}.");
+        }
         errln!(
             "Send this card to the other parties. Your secret keys stay in {}.",
             data.display()

@@ -118,7 +118,9 @@ impl MakeGenesis {
             let Some(signed) = signed.iter().find(|signed| signed.card == *card) else {
                 continue;
             };
-            cards::warn_of_addresses(signed, &cluster.nodes);
+            for warning in cards::address_warnings(signed, &cluster.nodes) {
+                errln!("warning: {warning}.");
+            }
             if own.as_ref().is_some_and(|(own, _)| *own == id) {
                 if !founded {
                     cards::check_own_certificate(data, signed)?;

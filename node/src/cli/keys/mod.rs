@@ -7,6 +7,7 @@ mod founding;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use admin::fixed_settings::Founding;
 use admin::{cards, cluster_file, fixed_settings, member_files, plain_text, reachability};
 use books::InputLimit;
 use books::verify::seals;
@@ -188,7 +189,7 @@ impl Keys {
         | Action::New(NewKey { file: None, data, .. })
         | Action::Renew(New { data, .. }) = &self.action
         {
-            cluster_file::warn_of_other_data(data);
+            cluster_paths::warn_of_other_data(data);
         }
         match self.action {
             Action::Init(init) => {
@@ -204,14 +205,14 @@ impl Keys {
                 if is_new && let Some(file) = &file {
                     certified = certificates::found(file, &data)?;
                 }
-                let genesis = fixed_settings::found(
+                let Founding { genesis, notices } = fixed_settings::found(
                     &data,
                     &cluster,
                     init.rules.number(),
                     !init.no_log,
                     zone.as_deref(),
                 )?;
-                if let Some(notice) = certified {
+                for notice in notices.into_iter().chain(certified) {
                     errln!("{notice}");
                 }
                 if is_new && cluster.is_shipped() {

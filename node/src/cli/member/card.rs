@@ -74,7 +74,7 @@ pub(super) async fn add(
         genesis,
     };
     match ask_leader(nodes, timeout).await {
-        Ok((client, status)) => add_with_cluster(&addition, &client, &status).await,
+        Ok((session, status)) => add_with_cluster(&addition, &session, &status).await,
         Err(why) if is_known => add_to_files_only(&addition, &why),
         Err(why) => Err(Failure::unavailable(format!(
             "{}.\nNothing was changed: only the cluster can confirm {}, because your files don't list node {id} with its node key and \
@@ -88,9 +88,9 @@ pub(super) async fn add(
 
 async fn ask_leader(nodes: reachability::Nodes, timeout: Duration) -> Result<(Session, Status), Failure> {
     reachability::check_listening(&nodes).await?;
-    let client = keyless(nodes.client(TIMEOUT));
-    let view = leader::require_within(&client, timeout).await?;
-    Ok((client, view.status))
+    let session = keyless(nodes.client(TIMEOUT));
+    let view = leader::require_within(&session, timeout).await?;
+    Ok((session, view.status))
 }
 
 fn add_to_files_only(addition: &Addition<'_>, why: &Failure) -> Result<(), Failure> {
@@ -158,11 +158,17 @@ fn enter(addition: &Addition<'_>, files: &mut MemberFiles) -> Result<(), Failure
     }
     dial_out::check_change(&listed, &files.cluster()?)?;
 
-    cards::warn_of_addresses(signed, others());
+    for warning in cards::address_warnings(signed, others()) {
+        errln!("warning: {warning}.");
+    }
     Ok(())
 }
 
-async fn add_with_cluster(addition: &Addition<'_>, client: &Session, status: &Status) -> Result<(), Failure> {
+async fn add_with_cluster(
+    addition: &Addition<'_>,
+    session: &Session,
+    status: &Status,
+) -> Result<(), Failure> {
     let Addition {
         options,
         path,
@@ -185,7 +191,7 @@ async fn add_with_cluster(addition: &Addition<'_>, client: &Session, status: &St
     let is_registered = member.is_some_and(|member| member.peer.as_ref() == Some(&card.peer));
     let seems_unmoved = member.is_some_and(|member| member.peer.is_none())
         && listed.node(id).is_some_and(|node| node.peer == card.peer);
-    let is_admin = is_admin(client, &data).await?;
+    let is_admin = is_admin(session, &data).await?;
     let mut responses = Vec::new();
     if !is_admin && !is_registered && !seems_unmoved {
         return Err(Failure::refused(format!(
@@ -196,7 +202,7 @@ async fn add_with_cluster(addition: &Addition<'_>, client: &Session, status: &St
     if is_admin && !is_registered {
         let key = card.node_key;
         let peer = Some(card.peer.clone());
-        responses.push(signing::submit(client, &data, Action::RegisterNode { node: id, key, peer }).await?);
+        responses.push(signing::submit(session, &data, Action::RegisterNode { node: id, key, peer }).await?);
     }
     files.write()?;
     if !is_admin && !is_registered {
@@ -207,8 +213,8 @@ async fn add_with_cluster(addition: &Addition<'_>, client: &Session, status: &St
     }
     let is_voter = status.voters.contains(&id);
     if is_admin && !is_voter {
-        let promoted = signing::submit(client, &data, Action::PromoteNode { node: id }).await;
-        responses.push(promoted.map_err(|failure| match failure.kind {
+        let promoted = signing::submit(session, &data, Action::PromoteNode { node: id }).await;
+        responses.push(promoted.map_err(Failure::from).map_err(|failure| match failure.kind {
             Kind::Refused => failure.reworded(|why| format!(
                 "the registration of node {id} is signed, but its promotion was refused: {why}. Repeat this command once the node runs"
             )),

@@ -12,14 +12,14 @@ use terminal::outln;
 use crate::cli::support::admin_options::AdminOptions;
 use crate::cli::support::client;
 
-pub(super) async fn run(client: &Session, options: &AdminOptions) -> Result<(), Failure> {
-    let node_count = options.node_count(client.connector())?;
-    let Unlinked { voters: sets, admins } = unlinked(client, node_count).await?;
+pub(super) async fn run(session: &Session, options: &AdminOptions) -> Result<(), Failure> {
+    let node_count = options.node_count(session.connector())?;
+    let Unlinked { voters: sets, admins } = unlinked(session, node_count).await?;
     for voters in &sets {
         let voters = voters.clone();
         let admins = admins.clone();
         signing::submit(
-            client,
+            session,
             &options.data(),
             ledger::Action::Endorse { voters, admins },
         )
@@ -28,7 +28,7 @@ pub(super) async fn run(client: &Session, options: &AdminOptions) -> Result<(), 
     let left = if sets.is_empty() {
         0
     } else {
-        unlinked(client, node_count).await?.voters.len()
+        unlinked(session, node_count).await?.voters.len()
     };
     if options.json {
         return client::print(

@@ -11,11 +11,11 @@ use std::path::PathBuf;
 use admin::member_files::{self, MemberFiles};
 use admin::members::TIMEOUT;
 use admin::members::change::{
-    Membership, certified_only, registered_key, remaining_admin, wait, warn_if_unendorsed,
+    Membership, certified_only, registered_key, remaining_admin, stays_unendorsed, wait,
 };
 use admin::members::orders::{lead, order};
 use admin::{dial_out, local_nodes, signing};
-use causes::Failure;
+use causes::{Failure, Message, printed};
 use clap::{Args, Subcommand};
 use config::identity::{self, parse_key_x};
 use config::{Cluster, check_address};
@@ -159,16 +159,16 @@ impl Member {
         {
             return card::add(&self.options, path, *id, *allow_older, connector).await;
         }
-        let client = self.options.client(TIMEOUT, connector).await?;
+        let session = self.options.client(TIMEOUT, connector).await?;
         let mut shortened = None;
         let (id, action, done) = match self.action {
-            Action::List => return list(&client, self.options.json).await,
+            Action::List => return list(&session, self.options.json).await,
             Action::Endorse => {
-                leader::wait(&client).await?;
-                return endorse::run(&client, &self.options).await;
+                leader::wait(&session).await?;
+                return endorse::run(&session, &self.options).await;
             }
             Action::Lead { id } => {
-                lead(&client, &self.options.data(), id).await?;
+                lead(&session, &self.options.data(), id).await?;
                 if self.options.json {
                     return client::print(&json!({ "leader": id }), false);
                 }
@@ -176,8 +176,8 @@ impl Member {
                 return Ok(());
             }
             Action::Snapshot { id } => {
-                leader::wait_briefly(&client).await?;
-                let answer = order(&client, &self.options.data(), id, AdminTask::Snapshot {}).await?;
+                leader::wait_briefly(&session).await?;
+                let answer = order(&session, &self.options.data(), id, AdminTask::Snapshot {}).await?;
                 if self.options.json {
                     return client::print(&answer, false);
                 }
@@ -196,7 +196,7 @@ impl Member {
             Action::Add { id, peer, key, .. } => {
                 let key = parse_key_x(&key.unwrap_or_default())
                     .map_err(|error| Failure::usage(format!("--key: {error}")))?;
-                let done = if Membership::Voter.reached(&leader::wait(&client).await?.status, id) {
+                let done = if Membership::Voter.reached(&leader::wait(&session).await?.status, id) {
                     MOVED
                 } else {
                     "is a learner; start it, then promote it"
@@ -204,7 +204,7 @@ impl Member {
                 (id, ledger::Action::RegisterNode { node: id, key, peer }, done)
             }
             Action::Address { id, peer } => {
-                let key = registered_key(&client, id).await?;
+                let key = registered_key(&session, id).await?;
                 let peer = Some(peer);
                 (id, ledger::Action::RegisterNode { node: id, key, peer }, MOVED)
             }
@@ -212,7 +212,7 @@ impl Member {
             Action::Remove { id } => {
                 shortened = files_without(&self.options, id)?;
                 if let Some(files) = &shortened {
-                    let status = leader::wait(&client).await?.status;
+                    let status = leader::wait(&session).await?.status;
                     // Nothing is left to sign, so this also works for a party that is no admin.
                     if status.member(id).is_none() {
                         files.write()?;
@@ -225,8 +225,8 @@ impl Member {
                                     .printed()
                             ));
                         }
-                        wait(&client, id, Membership::Gone).await?;
-                        warn_if_unendorsed(&client).await;
+                        wait(&session, id, Membership::Gone).await?;
+                        warn_if_unendorsed(&session).await;
                         if self.options.json {
                             return client::print(&json!({ "index": status.applied }), false);
                         }
@@ -250,7 +250,7 @@ impl Member {
             ledger::Action::PromoteNode { .. } => Membership::Voter,
             _ => Membership::Gone,
         };
-        let answer = signing::submit(&client, &self.options.data(), action).await?;
+        let answer = signing::submit(&session, &self.options.data(), action).await?;
         let pending = signing::pending_notice(&answer)?;
         if let Some(files) = shortened {
             files.write()?;
@@ -264,24 +264,43 @@ impl Member {
             }
         }
         if pending.is_none() {
-            wait(&client, id, reached).await?;
+            wait(&session, id, reached).await?;
             if reached != Membership::Member {
-                warn_if_unendorsed(&client).await;
+                warn_if_unendorsed(&session).await;
             }
         }
         let warning = match reached {
-            Membership::Gone if pending.is_none() => remaining_admin(&client, &self.options.data(), id).await,
-            _ if has_address && done != MOVED => certified_only(&client, &self.options.data(), id).await,
+            Membership::Gone if pending.is_none() => {
+                remaining_admin(&session, &self.options.data(), id).await
+            }
+            _ if has_address && done != MOVED => certified_only(&session, &self.options.data(), id)
+                .await
+                .map(Message::from),
             _ => None,
         };
+        let warning = warning.map(|warning| warning.printed());
 
         if self.options.json {
             warning.inspect(|warning| errln!("{warning}"));
             return client::print(&answer.body, false);
         }
-        outln!("{}", pending.unwrap_or_else(|| format!("node {id} {done}")));
+        outln!(
+            "{}",
+            pending.map_or_else(|| format!("node {id} {done}"), |notice| notice.printed())
+        );
         warning.inspect(|warning| outln!("{warning}"));
         Ok(())
+    }
+}
+
+async fn warn_if_unendorsed(session: &Session) {
+    if stays_unendorsed(session).await {
+        errln!(
+            "warning: the new voters lack an endorsement, so new bills don't verify. If `{}` still says so, a \
+             majority of the admins run: {}",
+            printed("status"),
+            printed("member endorse")
+        );
     }
 }
 
@@ -298,8 +317,8 @@ fn files_without(options: &AdminOptions, id: u64) -> Result<Option<MemberFiles>,
     Ok(files.remove(id)?.then_some(files))
 }
 
-async fn list(client: &Session, json: bool) -> Result<(), Failure> {
-    let status = leader::wait_briefly(client).await?.status;
+async fn list(session: &Session, json: bool) -> Result<(), Failure> {
+    let status = leader::wait_briefly(session).await?.status;
     if json {
         let members = json!({
             "leader": status.leader, "majority": status.majority,

@@ -4,11 +4,13 @@ use std::path::{Path, PathBuf};
 
 use admin::members::join::Joining;
 use admin::{cluster_file, member_files};
-use causes::Failure;
+use causes::{Command, Failure, printed};
 use clap::Args;
 use gridseal_client::Connector;
+use terminal::errln;
 
 use crate::cli::ClusterPaths;
+use crate::cli::printed_commands::reporter;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
@@ -51,7 +53,23 @@ impl Join {
             data: &place.data,
             cluster_file: cluster_path(place),
             connector,
+            reporter: &reporter(),
         };
-        joining.run().await
+        let Some(joined) = joining.run().await? else {
+            return Ok(());
+        };
+
+        for voter in joined.voters_without_card {
+            errln!(
+                "warning: you gave no card of node {voter}, so your commands won't contact it. Add it with: {}",
+                Command::new("member add CARD").option("id", voter).printed()
+            );
+        }
+        errln!(
+            "This is node {}. It votes once it has caught up, if the admins have promoted it. From now on, `{}` starts it.",
+            joined.node,
+            printed("node")
+        );
+        Ok(())
     }
 }

@@ -12,7 +12,7 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ::causes::{Accepted, Cause as _, Command, Failure, Report, at, printed};
+use ::causes::{Accepted, Cause as _, Command, Failure, Message, Report, at, printed};
 use admin::recovery::kept::Kept;
 use admin::recovery::losses::LostActions;
 use admin::recovery::members::{self, KeyOrigin, PlannedVoter};
@@ -20,7 +20,7 @@ use admin::recovery::repeat::{self, Interrupted};
 use admin::recovery::request::Request;
 use admin::recovery::revived::RevivedKeys;
 use admin::recovery::swap::{self, Swap};
-use admin::recovery::{Options, cluster_check, plan};
+use admin::recovery::{self, Options, cluster_check, plan};
 use admin::{cluster_file, disk_source, local_nodes, member_files};
 use clap::Args;
 use config::Cluster;
@@ -36,6 +36,7 @@ use terminal::{causes, errln, outln, text};
 use self::survey::Survey;
 use super::ClusterPaths;
 use super::support::cluster_paths::{self, check_finished};
+use crate::cli::printed_commands::reporter;
 
 /// Start a new generation of the cluster from a backup, or from a surviving node after a majority was lost.
 ///
@@ -73,7 +74,7 @@ pub(super) struct Recover {
     #[arg(long, value_name = "IDS", value_delimiter = ',')]
     nodes: Vec<NodeId>,
     /// The public key of a node on another machine that has a new one, as `gridseal keys new` printed it.
-    #[arg(long, value_name = "ID=KEY", value_parser = members::parse_key)]
+    #[arg(long, value_name = "ID=KEY", value_parser = parse_key)]
     key: Vec<(NodeId, PublicKey)>,
     /// The node that gets the ledger and passes it on; by default one whose key is in the data directory. A
     /// node on another host keeps its key, and the command says what to copy there.
@@ -125,7 +126,7 @@ impl Recover {
         if let Some((file, request)) = self.signed.as_ref().zip(signed.as_ref())
             && repeat::is_recorded(data, &genesis, &request.recovery)
         {
-            return Err(repeat::used_request(file));
+            return Err(used_request(file));
         }
 
         let admin = self.admin_key()?;
@@ -143,7 +144,7 @@ impl Recover {
         let mut locks = swap::lock_all(&disks).await?;
         // Another recovery may have held the locks until a moment ago.
         check_finished(&self.place, &genesis)?;
-        let (path, image) = disk_source::open(from, &genesis).await?;
+        let (path, image) = disk_source::open(from, &genesis, &reporter()).await?;
         let survivor = image.owner().node;
         let current = identity::load_lineage(data, &genesis).unwrap_or_default();
         let source = Source::load_knowing(image, &genesis, current.clone())
@@ -152,7 +153,7 @@ impl Recover {
         if let Some((file, request)) = self.signed.as_ref().zip(signed.as_ref())
             && repeat::has_been_run(data, &genesis, source.ledger().lineage(), &request.recovery).await?
         {
-            return Err(repeat::used_request(file));
+            return Err(used_request(file));
         }
         let access = source.ledger().access();
         if !access.admins().contains(&identity::public(&admin)) {
@@ -200,9 +201,13 @@ impl Recover {
                 .warning()
                 .map(|why| format!("{why}. Go on only if you trust its source.")),
         );
+        let mut warnings = Vec::from_iter(warnings.into_iter().map(Message::from));
         warnings.extend(plan::sibling_warning(&current, &source.ledger().lineage()));
-        warnings.extend(other_nodes);
-        outln!("{}", plan::describe(&path, &source, &kept, &members, &warnings));
+        warnings.extend(other_nodes.map(Message::from));
+        outln!(
+            "{}",
+            plan::describe(&path, &source, &kept, &members, &warnings).printed()
+        );
         let accepted = self.accept_all("nothing was changed", &findings.causes)?;
         self.confirm(if access.threshold() > 1 && signed.is_none() {
             "Ask the other admins to sign this recovery?"
@@ -285,7 +290,10 @@ impl Recover {
         } = interrupted;
         let data = &self.place.data;
         let _locks = swap::lock_all(&local_nodes::disks(data)).await?;
-        if !interrupted.is_asked_for(&self.options(), signed, genesis).await {
+        if !interrupted
+            .is_asked_for(&self.options(), signed, genesis, &reporter())
+            .await
+        {
             return Err(at(data)(format!(
                 "an earlier recovery was interrupted, and these options don't match it; nothing was changed. First finish it with \
                  `{}`",
@@ -343,7 +351,7 @@ impl Recover {
             return Err(at(path)("this is your own request; send it to another admin"));
         }
         if repeat::is_recorded(&self.place.data, genesis, &request.recovery) {
-            return Err(repeat::used_request(path));
+            return Err(used_request(path));
         }
         if !genesis.admins.contains(&key) {
             errln!(
@@ -357,7 +365,7 @@ impl Recover {
         let survey = Survey::take(self, cluster, genesis, connector).await?;
         let findings = survey.compare(&request.kept(lineage), None, &keys).await?;
 
-        outln!("{}", request.describe());
+        outln!("{}", request.describe().printed());
         if let Some(warning) = plan::unasked_warning(keys.into_keys(), &findings.asked) {
             outln!("{warning}");
         }
@@ -520,6 +528,18 @@ impl Recover {
         ));
         outln!("{}", lines.join("\n"));
     }
+}
+
+/// Parses `ID=KEY`.
+fn parse_key(text: &str) -> Result<(NodeId, PublicKey), String> {
+    let expected = "expected a node's id and its public key, as in 2=KEY";
+    let (node, key) = text.split_once('=').ok_or(expected)?;
+    Ok((node.parse().map_err(|_| expected)?, identity::parse_key_x(key)?))
+}
+
+fn used_request(path: &Path) -> Failure {
+    let path = path.to_owned();
+    recovery::Error::UsedRequest { path }.into()
 }
 
 /// The salt of a signed request, or else a new one.

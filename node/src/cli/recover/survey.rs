@@ -23,6 +23,7 @@ use server::cluster::recovery::group_id;
 
 use super::Recover;
 use super::wording::{self, Wording};
+use crate::cli::printed_commands::reporter;
 use crate::cli::support::client::keyless;
 
 /// How long a call is retried.
@@ -51,7 +52,7 @@ impl<'a> Survey<'a> {
         genesis: &'a Genesis,
         connector: &Connector,
     ) -> Result<Survey<'a>, Failure> {
-        let mut running = local_nodes::running(cluster, genesis, connector).await?;
+        let mut running = local_nodes::running(cluster, genesis, connector, &reporter()).await?;
 
         let callable = dial_out::callable_apis(cluster);
         let apis = running

@@ -70,7 +70,7 @@ impl Approve {
         }
         if let Some(revocation) = Revocation::of(&action) {
             let accepted = Accepted::from_iter(self.accept.clone());
-            revocation.check(&client, &accepted, false).await?;
+            causes::note_accepted(&revocation.check(&client, &accepted).await?);
         }
 
         let answer = client.submit(&action).await?;

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use admin::status::causes::Causes;
 use admin::status::findings::Findings;
-use admin::status::problems::{self, Problem};
+use admin::status::problems;
 use admin::status::report::{Report, statuses};
 use admin::status::targets::{Targets, nodes_beyond};
-use admin::status::{links, tls_rollout};
+use admin::status::{Unhealthy, links, tls_rollout};
 use admin::{cluster_file, reachability};
-use causes::{Failure, Kind, complete, printed};
+use causes::{Explain as _, Failure, Kind, complete, printed};
 use clap::Args;
 use gridseal_client::Connector;
 use gridseal_client::address::is_dial_out;
@@ -25,7 +25,6 @@ use session::wait_notice::WaitNotice;
 use session::{certificate, rules};
 use terminal::{outln, text};
 
-use super::printed_commands::Plain;
 use super::support::client;
 use crate::cli::printed_commands::reporter;
 use crate::cli::support::client::keyless;
@@ -75,7 +74,7 @@ impl Status {
         let notice = WaitNotice::new(&reporter());
         let mut findings = self.check(connector).await?;
         while self.wait
-            && let Err(failure) = findings.verdict()
+            && let Err(failure) = self.verdict(&findings)
             && !findings.has_alarm()
             && poll.again().await
         {
@@ -95,13 +94,21 @@ impl Status {
         // If no node listens, this says how to start the cluster, as every other command does.
         if findings.reports.iter().all(|report| report.status.is_err()) {
             let nodes = client::addresses(&self.node, self.cluster.as_deref(), connector)?;
-            if let Err(failure) = reachability::check_listening(&nodes).await
-                && failure.kind == Kind::Unavailable
+            if let Err(error) = reachability::check_listening(&nodes).await
+                && error.kind() == Kind::Unavailable
             {
-                return Err(failure);
+                return Err(error.into());
             }
         }
-        findings.verdict()
+        self.verdict(&findings)
+    }
+
+    fn verdict(&self, findings: &Findings) -> Result<(), Failure> {
+        match findings.verdict() {
+            // This repeats an error of the JSON, whose commands are not completed.
+            Err(Unhealthy::NoStatus { why }) if self.json => Err(Failure::unavailable(why)),
+            verdict => Ok(verdict?),
+        }
     }
 
     async fn check(&self, connector: &Connector) -> Result<Findings, Failure> {
@@ -109,11 +116,9 @@ impl Status {
         let mut nodes = client::addresses(&self.node, self.cluster.as_deref(), connector)?;
         let targets = self.targets(nodes.addresses.clone(), &nodes.connector).await?;
         nodes.addresses.clone_from(&targets.callable);
-        let client = self.credentials.client(nodes, TIMEOUT)?;
+        let session = self.credentials.client(nodes, TIMEOUT)?;
 
-        // The errors of nodes that don't respond become part of the JSON.
-        let _plain = self.json.then(Plain::begin);
-        Findings::of(&client, targets).await
+        Ok(Findings::of(&session, targets).await?)
     }
 
     async fn targets(&self, callable: Vec<String>, connector: &Connector) -> Result<Targets, Failure> {
@@ -190,7 +195,7 @@ fn print_json(findings: &Findings) -> Result<(), Failure> {
             .problems
             .iter()
             .filter(|problem| Some(problem.node) == node);
-        let texts = own.map(Problem::printed);
+        let texts = own.map(|problem| problem.message().printed());
         to_json(
             report,
             texts.chain(report.unreadable()).collect(),
@@ -230,18 +235,21 @@ fn print(findings: &Findings) {
     {
         text::say(&format!("Node {node} isn't ready: {why}."));
     }
-    for text in reports
-        .iter()
-        .filter_map(|report| report.unreadable().or_else(|| report.https_failure()))
-    {
+    for text in reports.iter().filter_map(|report| {
+        report
+            .unreadable()
+            .or_else(|| Some(report.https_failure()?.printed()))
+    }) {
         outln!("{text}");
     }
     for problem in problems {
-        text::say(&problem.printed());
+        text::say(&problem.message().printed());
     }
 
     let awaited = certificate::awaited(statuses.iter().copied()).map(ToString::to_string);
-    let detours = reports.iter().filter_map(Report::detour);
+    let detours = reports
+        .iter()
+        .filter_map(|report| Some(report.detour()?.printed()));
     for note in awaited.into_iter().chain(notes(&statuses, causes)).chain(detours) {
         text::say(&format!("Note: {note}."));
     }
@@ -253,7 +261,7 @@ fn print(findings: &Findings) {
 fn to_json(report: &Report, problems: Vec<String>, causes: &Causes) -> Value {
     let api = &report.address;
     let mut notes = notes(&Vec::from_iter(&report.status), causes);
-    notes.extend(report.detour());
+    notes.extend(report.detour().map(|note| note.text));
 
     match &report.status {
         Ok(status) => json!({
@@ -334,11 +342,13 @@ mod tests {
         assert_eq!(row(&calm[1], &Causes::default()).len(), 15);
         assert_eq!(
             verdict(&calm, &[]),
-            Err(Failure::unavailable("b:2: refused".to_owned()))
+            Err(Unhealthy::NoStatus {
+                why: "b:2: refused".to_owned()
+            })
         );
         assert!(matches!(
             verdict(&reports(json!(["diverged"])), &[]),
-            Err(Failure::refused(_))
+            Err(Unhealthy::Alarms { .. })
         ));
         assert_eq!(verdict(&calm[..1], &[]), Ok(()));
     }

@@ -3,17 +3,19 @@
 use std::path::{Path, PathBuf};
 
 use admin::cluster_file::running_up::RunningUp;
-use admin::cluster_file::{self, DATA, Found, find_with_data, in_data, other_data, warn_of_other_data};
+use admin::cluster_file::{self, DATA, Found, find_with_data, in_data, other_data};
 use admin::recovery::repeat::Interrupted;
-use causes::{Command, Failure, at};
+use causes::{Command, Failure, at, printed};
+use formatting::shell_word as quoted;
 use gridseal_client::Connector;
 use ledger::Genesis;
+use terminal::errln;
 
 use crate::cli::ClusterPaths;
 
 /// Like [`cluster_file::find`], for a command that works on a data directory.
 pub(in crate::cli) fn of(place: &ClusterPaths, connector: &Connector) -> Result<Found, Failure> {
-    find_with_data(path_of(place).as_deref(), &place.data, connector)
+    Ok(find_with_data(path_of(place).as_deref(), &place.data, connector)?)
 }
 
 /// The file of the command line, else that of the `up` that runs on this data, else the one that `up --nodes`
@@ -34,6 +36,19 @@ pub(in crate::cli) fn follow_up(place: &mut ClusterPaths) {
     match other_data(&place.data) {
         Some(other) if !place.data.exists() => place.data = other,
         _ => warn_of_other_data(&place.data),
+    }
+}
+
+/// Warns if a command works on the default data directory, although the other commands here go to a cluster
+/// with another.
+pub(in crate::cli) fn warn_of_other_data(data: &Path) {
+    if let Some(other) = other_data(data) {
+        let other = quoted(&other.display().to_string());
+        errln!(
+            "warning: this command works on the directory {DATA}, but the `{}` that runs here uses {other}. For that cluster, add \
+             --data {other}.",
+            printed("up")
+        );
     }
 }
 

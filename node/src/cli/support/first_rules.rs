@@ -11,7 +11,7 @@ use ledger::Genesis;
 use ledger::state::rules_version::NEWEST;
 use session::Session;
 use session::rules::{hint, known};
-use terminal::text;
+use terminal::{errln, text};
 
 /// The option of the commands that make a genesis.
 #[derive(Debug, Args)]
@@ -33,13 +33,18 @@ impl FirstRules {
         keeps_log: bool,
         time_zone: Option<&str>,
     ) -> Result<Genesis, Failure> {
-        fixed_settings::found(data, cluster, self.number(), keeps_log, time_zone).map_err(|error| match error
-        {
-            IdentityError::Disagreement { .. } => {
+        let founding = fixed_settings::found(data, cluster, self.number(), keeps_log, time_zone);
+        let founding = founding.map_err(|error| match error {
+            admin::Error::Identity(error) if matches!(*error, IdentityError::Disagreement { .. }) => {
                 Failure::usage(format!("{error}. {}", alternatives(data, cluster)))
             }
             other => Failure::from(other),
-        })
+        })?;
+
+        for notice in founding.notices {
+            errln!("{notice}");
+        }
+        Ok(founding.genesis)
     }
 
     /// Refuses `--rules` if the cluster would be founded with other ones.
@@ -56,9 +61,9 @@ impl FirstRules {
     }
 
     /// Warns that `--rules` had no effect, if the running cluster uses other rules.
-    pub(in crate::cli) async fn compare(&self, client: &Session) -> Result<(), Failure> {
+    pub(in crate::cli) async fn compare(&self, session: &Session) -> Result<(), Failure> {
         if let Some(asked) = self.rules {
-            let known = known(client).await?;
+            let known = known(session).await?;
             if known.in_force != asked {
                 text::note(&format!(
                     "--rules {asked} is for a new cluster; this one keeps rules {}.{}",

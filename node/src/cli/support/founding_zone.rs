@@ -2,10 +2,11 @@
 
 use std::path::Path;
 
-use admin::time_zone::{of_machine, parse_name, set_once};
+use admin::time_zone::{notice, of_machine, parse_name, set_once};
 use causes::Failure;
 use clap::Args;
 use config::identity;
+use terminal::errln;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
@@ -34,9 +35,14 @@ impl FoundingZone {
 
     /// Gives the founded cluster in `data` the zone of the option, if there is one.
     pub(in crate::cli) fn apply(&self, data: &Path) -> Result<(), Failure> {
-        match &self.zone {
-            Some(zone) => set_once(data, zone),
-            None => Ok(()),
+        if let Some(zone) = &self.zone
+            && set_once(data, zone)?
+        {
+            errln!(
+                "{} Nodes that are running report it after a restart.",
+                notice(zone)
+            );
         }
+        Ok(())
     }
 }

@@ -128,7 +128,7 @@ impl Source {
             return Ok(None);
         };
         let (_, genesis) = self.prepare()?;
-        check_files(&from, &genesis).await.map(Some)
+        check_files(&from, &genesis, &reporter()).await.map(Some)
     }
 
     /// Replays the log to its present end.

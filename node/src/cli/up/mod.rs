@@ -232,8 +232,12 @@ impl Up {
         outln!("{} nodes are ready: {}", ready.len(), urls.join(" "));
         if adopts {
             let kept = adoption::begin_with(&client, &self.place.data, self.rules.number()).await?;
-            if !kept.is_empty() {
-                errln!("{kept}");
+            if let Some(kept) = kept {
+                errln!(
+                    "Rules {} are in force.{}",
+                    kept.in_force,
+                    session::rules::hint(&kept).printed()
+                );
             }
         } else {
             self.rules

@@ -48,7 +48,7 @@ pub(super) fn with_count(found: Found, data: &Path, count: usize) -> Result<Foun
         None => SHIPPED.to_owned(),
     };
     std::fs::write(&copy, resized(&found.cluster, &text, count)?).map_err(at(&copy))?;
-    cluster_file::find(Some(&copy), &found.connector)
+    Ok(cluster_file::find(Some(&copy), &found.connector)?)
 }
 
 /// Warns if `file` is the copy in `data`, and the options of `./cluster.toml` differ from it.

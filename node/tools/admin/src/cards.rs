@@ -6,21 +6,20 @@ use std::io::Read as _;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-use causes::{Failure, at};
 use config::identity::card::{Card, SignedCard};
 use config::identity::host_certificate::{HostCertificate, host_of};
 use config::{Member, identity};
 use ledger::{Genesis, NodeId};
 use server::base::seams::{Clock as _, SystemClock};
-use terminal::errln;
 
+use crate::error::{Error, at};
 use crate::local_nodes::ids as local_ids;
 
 /// The maximum number of bytes read from a card's file. Valid cards are much shorter.
 const MAX_BYTES: u64 = 16 << 10;
 
 /// Reads a card, and checks its signatures.
-pub fn read(path: &Path) -> Result<SignedCard, Failure> {
+pub fn read(path: &Path) -> Result<SignedCard, Error> {
     let mut text = String::new();
     let read = fs::File::open(path).and_then(|file| file.take(MAX_BYTES).read_to_string(&mut text));
     read.map_err(at(path))?;
@@ -39,16 +38,17 @@ pub fn own_card_path(data: &Path) -> PathBuf {
 }
 
 /// Refuses a party's own card if its certificate has been replaced since.
-pub fn check_own_certificate(data: &Path, own: &SignedCard) -> Result<(), Failure> {
+pub fn check_own_certificate(data: &Path, own: &SignedCard) -> Result<(), Error> {
     if own.certificate.is_none()
-        || HostCertificate::load(data, &own.card.api).map_err(Failure::usage)? == own.certificate
+        || HostCertificate::load(data, &own.card.api).map_err(|why| Error::UnreadableCertificate { why })?
+            == own.certificate
     {
         return Ok(());
     }
-    Err(at(data)(format!(
-        "has another certificate than your card; all parties need your newest card, which is in {}",
-        own_card_path(data).display()
-    )))
+    Err(Error::ReplacedCertificate {
+        data: data.to_owned(),
+        newest_card: own_card_path(data),
+    })
 }
 
 /// The cluster's id in groups that can be read aloud.
@@ -70,13 +70,15 @@ pub fn unspecified(whose: &str, api: &str, peer: &str) -> Vec<String> {
         .collect()
 }
 
-/// Warns of a card's addresses if they can't work, or if its certificate vouches for the host of one of the
+/// Warnings if a card's addresses can't work, or if its certificate vouches for the host of one of the
 /// `others`.
-pub fn warn_of_addresses<'a>(signed: &SignedCard, others: impl IntoIterator<Item = &'a Member>) {
+pub fn address_warnings<'a>(
+    signed: &SignedCard,
+    others: impl IntoIterator<Item = &'a Member>,
+) -> Vec<String> {
     let Card { name, api, peer, .. } = &signed.card;
-    for warning in unspecified(&format!("the card of {name:?}"), api, peer) {
-        errln!("warning: {warning}.");
-    }
+    let mut warnings = unspecified(&format!("the card of {name:?}"), api, peer);
+
     let shares_host =
         |other: &&Member| other.api != *api && host_of(&other.api).eq_ignore_ascii_case(host_of(api));
     if let Some(other) = others
@@ -84,11 +86,12 @@ pub fn warn_of_addresses<'a>(signed: &SignedCard, others: impl IntoIterator<Item
         .find(shares_host)
         .filter(|_| signed.certificate.is_some())
     {
-        errln!(
-            "warning: the card of {name:?} names the host of node {}, so its certificate also counts for that node.",
+        warnings.push(format!(
+            "the card of {name:?} names the host of node {}, so its certificate also counts for that node",
             other.id
-        );
+        ));
     }
+    warnings
 }
 
 /// Where the node's key is stored until the node has an id.
@@ -105,13 +108,13 @@ pub fn node_key(data: &Path) -> Option<PathBuf> {
 }
 
 /// Durably moves the node's key, and any permit to found a cluster, to the directory of its id.
-pub fn number_key(data: &Path, path: &Path, id: NodeId) -> Result<(), Failure> {
+pub fn number_key(data: &Path, path: &Path, id: NodeId) -> Result<(), Error> {
     let numbered = identity::node_key_path(data, id);
     if numbered.exists() && identity::read_key(&numbered)? != identity::read_key(path)? {
-        return Err(at(&numbered)(format!(
-            "holds another key than your card's, which is in {}; move away the one that you don't use",
-            path.display()
-        )));
+        return Err(Error::OtherNodeKey {
+            path: numbered,
+            key_of_card: path.to_owned(),
+        });
     }
     identity::create_private_dir(&identity::node_dir(data, id)).map_err(at(data))?;
     let permit = identity::permit_path(path);

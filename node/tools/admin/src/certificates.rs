@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use causes::{Failure, at};
 use config::identity::host_certificate::{HostCertificate, NewCertificate, https_files};
 use config::identity::{create_private_dir, node_dir};
 use config::{Cluster, Member, PeerTlsMode};
 use gridseal_client::address::split_scheme;
 use ledger::{NodeId, Timestamp};
 
+use crate::error::{Error, at};
 use crate::member_files::{MemberFiles, https_api, is_for};
 use crate::plain_text;
 
@@ -16,7 +16,7 @@ use crate::plain_text;
 const RENEW_WITHIN_MS: u64 = 60 * 86_400_000;
 
 /// Whether the nodes may be running without TLS between hosts, so that the change needs `peers = "preferred"`.
-fn needs_rollout(files: &MemberFiles) -> Result<bool, Failure> {
+fn needs_rollout(files: &MemberFiles) -> Result<bool, Error> {
     // Where plain text is accepted, the mode is the operator's choice, and nothing would end `preferred`.
     let cluster = files.cluster()?;
     if cluster.remote_peer().is_none() || cluster.accepts_plain_text() {
@@ -73,7 +73,7 @@ impl Certified {
 impl Plan {
     /// The plan for a cluster that is being founded; `None` if no node needs a certificate. The file may then
     /// be in a form that can't be updated.
-    pub fn of_new_cluster(files: MemberFiles, data: &Path, now: Timestamp) -> Result<Option<Plan>, Failure> {
+    pub fn of_new_cluster(files: MemberFiles, data: &Path, now: Timestamp) -> Result<Option<Plan>, Error> {
         let cluster = files.cluster()?;
         let own_certificates = files.tls()?.https;
         let mut others = cluster
@@ -97,7 +97,7 @@ impl Plan {
         data: &Path,
         renewed: &[NodeId],
         now: Timestamp,
-    ) -> Result<Plan, Failure> {
+    ) -> Result<Plan, Error> {
         let begins_rollout = needs_rollout(&files)?;
 
         let mut plan = Plan::new(files, data, renewed, now)?;
@@ -109,7 +109,7 @@ impl Plan {
         Ok(plan)
     }
 
-    fn new(mut files: MemberFiles, data: &Path, renewed: &[NodeId], now: Timestamp) -> Result<Plan, Failure> {
+    fn new(mut files: MemberFiles, data: &Path, renewed: &[NodeId], now: Timestamp) -> Result<Plan, Error> {
         let cluster = files.cluster()?;
         let own_certificates = files.tls()?.https;
         let mut nodes = Vec::new();
@@ -132,7 +132,7 @@ impl Plan {
                 }
                 _ => {
                     let made = HostCertificate::generate(&https_api(node), now);
-                    let made = made.map_err(|why| Failure::usage(format!("node {}: {why}", node.id)))?;
+                    let made = made.map_err(|why| Error::NoCertificateMade { node: node.id, why })?;
                     unsaved.insert(made).certificate.clone()
                 }
             };
@@ -157,7 +157,7 @@ impl Plan {
     }
 
     /// Stores the keys, and then the files that refer to them. Repeating an interrupted command completes it.
-    pub fn write(&self) -> Result<(), Failure> {
+    pub fn write(&self) -> Result<(), Error> {
         for certified in &self.nodes {
             if let Some(certificate) = &certified.unsaved {
                 create_private_dir(&certified.directory).map_err(at(&certified.directory))?;
@@ -180,8 +180,9 @@ fn newest(
     node: &Member,
     trusted: Option<HostCertificate>,
     directory: &Path,
-) -> Result<Option<HostCertificate>, Failure> {
-    let local = HostCertificate::load(directory, &https_api(node)).map_err(Failure::usage)?;
+) -> Result<Option<HostCertificate>, Error> {
+    let local = HostCertificate::load(directory, &https_api(node))
+        .map_err(|why| Error::UnreadableCertificate { why })?;
     let candidates = [trusted, local].into_iter().flatten();
     let usable = candidates.filter(|certificate| is_for(certificate, node));
     Ok(usable.max_by_key(HostCertificate::expires))
@@ -221,7 +222,7 @@ mod tests {
             fs::write(self.file(), change(text)).expect("written");
         }
 
-        fn plan(&self, day: u64, renewed: &[NodeId]) -> Result<Plan, Failure> {
+        fn plan(&self, day: u64, renewed: &[NodeId]) -> Result<Plan, Error> {
             let now = Timestamp::ZERO.plus((20_000 + day) * DAY_MS);
             Plan::of_running_cluster(MemberFiles::read(&self.file())?, self.0.path(), renewed, now)
         }
@@ -399,6 +400,6 @@ mod tests {
     #[test]
     fn a_file_that_cannot_be_updated_gives_no_plan() {
         let admin = Admin::with(&format!("tls = {{ peers = 'off' }}\n{}", section(1, "a.example")));
-        assert!(admin.plan(0, &[]).is_err());
+        assert!(matches!(admin.plan(0, &[]), Err(Error::UneditableLayout { .. })));
     }
 }

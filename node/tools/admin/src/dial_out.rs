@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use causes::Failure;
 use config::{Cluster, Member, split_scheme};
 use futures::future::join_all;
 use gridseal_client::ApiRequest;
@@ -17,6 +16,8 @@ use protocol::response::node::cluster::DialOut;
 use serde_json::Value;
 use session::Session;
 use tokio::time::timeout;
+
+use crate::error::Error;
 
 /// How many characters of a party's name go into its host names. A DNS label has at most 63.
 const MAX_NAME_CHARS: usize = 40;
@@ -100,13 +101,9 @@ pub fn warning(cluster: &Cluster) -> Option<String> {
 }
 
 /// Refuses a change that takes the last reachable node away. No later change could be committed to undo it.
-pub fn check_change(before: &Cluster, after: &Cluster) -> Result<(), Failure> {
+pub fn check_change(before: &Cluster, after: &Cluster) -> Result<(), Error> {
     if has_no_link(after) && !has_no_link(before) {
-        return Err(Failure::refused(
-            "after this change every node would only dial out, and the cluster would stop, so nothing was changed. First give another \
-             node a card with --host"
-                .to_owned(),
-        ));
+        return Err(Error::NoReachableNodeLeft);
     }
     Ok(())
 }
@@ -149,12 +146,12 @@ impl Unelectable {
 /// The members that only dial out according to the nodes at these positions, each with its status if one of
 /// them got it.
 pub async fn ask(
-    client: &Session,
+    session: &Session,
     positions: impl IntoIterator<Item = usize>,
 ) -> BTreeMap<NodeId, Option<Value>> {
     let request = &ApiRequest::of(&cluster::DialOuts::new()).local();
     let asked = positions.into_iter().map(|position| async move {
-        let response = timeout(TIMEOUT, client.request(position, request)).await;
+        let response = timeout(TIMEOUT, session.request(position, request)).await;
         response.ok()?.ok()?.ok()?.decode::<Vec<DialOut<Value>>>().ok()
     });
 

@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use causes::{Failure, at};
 use config::identity;
 use ledger::{ClusterId, Genesis, NodeId};
 use raft::FileDisk;
 use raft::offline::{Image, Owner};
+use reporter::Reporter;
 use serde::{Deserialize, Serialize};
-use terminal::errln;
 
+use crate::error::{Error, at};
 use crate::local_nodes;
 
 /// The prefix of the subdirectory in which a recovery keeps a disk's old files.
@@ -53,11 +53,13 @@ pub fn cluster_file_path(backup: &Path) -> PathBuf {
 /// Orders disks from old to new: generation, term and index of the last entry, and the commit index.
 pub(crate) type Progress = (u32, Option<(u64, u64)>, Option<u64>);
 
-pub(crate) async fn read(disk: &Path, genesis: &Genesis) -> Result<(Progress, Image), String> {
+pub(crate) async fn read(disk: &Path, genesis: &Genesis) -> Result<(Progress, Image), Error> {
     let image = Image::open(Arc::new(FileDisk::read_only(disk))).await;
-    let image = image.map_err(|error| error.to_string())?;
+    let image = image.map_err(at(disk))?;
     let generation = raft::generation_of(&image.owner().group, &genesis.cluster().0);
-    let generation = generation.ok_or("it belongs to another cluster than genesis.json")?;
+    let generation = generation.ok_or_else(|| Error::OtherCluster {
+        path: disk.to_owned(),
+    })?;
     Ok(((generation, image.last(), image.committed()), image))
 }
 
@@ -71,12 +73,12 @@ pub fn candidates(from: &Path) -> Vec<PathBuf> {
 }
 
 /// Opens a backup or a node's disk, or the most up-to-date disk of a data directory.
-pub async fn open(from: &Path, genesis: &Genesis) -> Result<(PathBuf, Image), Failure> {
+pub async fn open(from: &Path, genesis: &Genesis, reporter: &Reporter) -> Result<(PathBuf, Image), Error> {
     std::fs::metadata(from).map_err(at(from))?;
     if from.join(UNFINISHED_MANIFEST).exists() || from.ends_with(STAGING) {
-        return Err(at(from)(
-            "this backup was interrupted, or is still being written; use another one",
-        ));
+        return Err(Error::InterruptedBackup {
+            path: from.to_owned(),
+        });
     }
     let mut found = Vec::new();
     let mut unusable = Vec::new();
@@ -84,26 +86,28 @@ pub async fn open(from: &Path, genesis: &Genesis) -> Result<(PathBuf, Image), Fa
         check_not_split(&disk).await?;
         match read(&disk, genesis).await {
             Ok((progress, image)) => found.push((progress, disk, image)),
-            Err(why) => unusable.push(format!("{}: {why}", disk.display())),
+            Err(error) => unusable.push(error),
         }
     }
     let Some((_, disk, image)) = found.into_iter().rev().max_by_key(|(progress, ..)| *progress) else {
         return Err(if unusable.is_empty() {
-            at(from)("has no node's data; name a backup or a surviving node's directory with --from")
+            Error::NoDisk {
+                path: from.to_owned(),
+            }
         } else {
-            Failure::usage(unusable.join("; "))
+            Error::NoUsableDisk { errors: unusable }
         });
     };
     for why in unusable {
-        errln!("Skipped {why}");
+        reporter.note(format!("Skipped {why}"));
     }
-    check_complete(&disk, &image)?;
+    check_complete(&disk, &image, reporter)?;
     Ok((disk, image))
 }
 
 /// Refuses a disk whose log an interrupted recovery has moved away. Its snapshot alone would pass for a whole
 /// disk.
-async fn check_not_split(disk: &Path) -> Result<(), Failure> {
+async fn check_not_split(disk: &Path) -> Result<(), Error> {
     let Some(Owner {
         group, disk: None, ..
     }) = owner(disk).await
@@ -114,10 +118,10 @@ async fn check_not_split(disk: &Path) -> Result<(), Failure> {
         let entry = entry.map_err(at(disk))?;
         let is_old = entry.file_name().to_string_lossy().starts_with(OLD_DATA);
         if is_old && owner(&entry.path()).await.is_some_and(|old| old.group == group) {
-            return Err(at(disk)(format!(
-                "an interrupted recovery has moved its log to {}. Finish that recovery in its own data directory, or move those files back",
-                entry.path().display()
-            )));
+            return Err(Error::SplitDisk {
+                disk: disk.to_owned(),
+                moved_to: entry.path(),
+            });
         }
     }
     Ok(())
@@ -128,7 +132,7 @@ async fn owner(disk: &Path) -> Option<Owner> {
 }
 
 /// A warning, if the disk's own records show that it has lost data.
-pub async fn loss_warning(disk: &Path) -> Result<Option<String>, Failure> {
+pub async fn loss_warning(disk: &Path) -> Result<Option<String>, Error> {
     let loss = raft::offline::data_loss(Arc::new(FileDisk::read_only(disk))).await;
     Ok(loss.map_err(at(disk))?.map(|loss| {
         format!("{} has lost data ({loss}), so it may lack acknowledged writes. Use another node's data if you can.", disk.display())
@@ -137,7 +141,7 @@ pub async fn loss_warning(disk: &Path) -> Result<Option<String>, Failure> {
 
 /// Checks a backup against its manifest. Without it, a truncated log would pass for one that was being
 /// written during a crash.
-fn check_complete(backup: &Path, image: &Image) -> Result<(), Failure> {
+fn check_complete(backup: &Path, image: &Image, reporter: &Reporter) -> Result<(), Error> {
     let path = identity::backup_manifest_path(backup);
     if !path.exists() {
         return Ok(());
@@ -145,19 +149,19 @@ fn check_complete(backup: &Path, image: &Image) -> Result<(), Failure> {
     let text = std::fs::read(&path).map_err(at(&path))?;
     let manifest: Manifest = serde_json::from_slice(&text).map_err(at(&path))?;
     if manifest.may_be_stale {
-        errln!(
+        reporter.note(format!(
             "Warning: {} was written with --allow-stale, and may lack writes that were acknowledged before it.",
             backup.display()
-        );
+        ));
     }
     let found = (image.committed(), image.last().map(|(_, index)| index));
     if (Some(manifest.index), manifest.last_index) == found {
         Ok(())
     } else {
-        Err(at(backup)(format!(
-            "the backup is incomplete: it was written up to log entry {}, and can be read up to {}",
-            manifest.index,
-            found.0.unwrap_or(0)
-        )))
+        Err(Error::IncompleteBackup {
+            path: backup.to_owned(),
+            written: manifest.index,
+            readable: found.0.unwrap_or(0),
+        })
     }
 }

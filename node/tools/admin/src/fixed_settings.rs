@@ -4,35 +4,39 @@
 use std::path::Path;
 
 use config::Cluster;
-use config::identity::{self, IdentityError, os_entropy};
+use config::identity::{self, os_entropy};
 use formatting::counted;
 use ledger::Genesis;
 use meters::EPOCH_SECONDS;
 use server::base::seams::{Clock as _, SystemClock};
-use terminal::errln;
 
+use crate::error::Error;
 use crate::{local_nodes, time_zone};
 
-/// Loads the genesis in `data`. If there is none, founds a cluster, and says on standard error what can't be
-/// changed later. `time_zone` is that of a new cluster.
+/// A cluster's genesis, and what its founder must be told.
+pub struct Founding {
+    /// The new or the existing genesis.
+    pub genesis: Genesis,
+    /// What can't be changed later, and warnings. There are none for an existing cluster.
+    pub notices: Vec<String>,
+}
+
+/// Loads the genesis in `data`. If there is none, founds a cluster. `time_zone` is that of a new cluster.
 pub fn found(
     data: &Path,
     cluster: &Cluster,
     rules: u32,
     keeps_log: bool,
     time_zone: Option<&str>,
-) -> Result<Genesis, IdentityError> {
+) -> Result<Founding, Error> {
     let is_new = !identity::genesis_path(data).exists();
     if is_new
         && local_nodes::disks(data)
             .values()
             .any(|disk| disk.join("log").exists())
     {
-        let what = "has a node's ledger but no genesis.json; copy that file from another node or a backup, or found a new cluster \
-                    elsewhere with --data DIR";
-        return Err(IdentityError::File {
-            path: data.to_owned(),
-            what: what.to_owned(),
+        return Err(Error::LedgerWithoutGenesis {
+            data: data.to_owned(),
         });
     }
     let had_keys = identity::admin_key_path(data).exists();
@@ -49,28 +53,30 @@ pub fn found(
         &mut os_entropy,
     )?;
     if !is_new {
-        return Ok(genesis);
+        return Ok(Founding {
+            genesis,
+            notices: Vec::new(),
+        });
     }
-    errln!("{}", notice(&genesis));
-    if let Some(zone) = time_zone {
-        errln!("{}", time_zone::notice(zone));
-    }
+
+    let mut notices = vec![notice(&genesis)];
+    notices.extend(time_zone.map(time_zone::notice));
     // A `Cluster` doesn't tell stated values from defaults. The built-in file states both.
     if !cluster.is_shipped()
         && let Ok(text) = gridseal_table::toml_file::read(&cluster.source)
     {
         for warning in defaults(&text, cluster) {
-            errln!("warning: {} {warning}", cluster.source);
+            notices.push(format!("warning: {} {warning}", cluster.source));
         }
     }
     if had_keys {
-        errln!(
+        notices.push(format!(
             "warning: {} had keys but no genesis.json, so this is a new cluster with those keys. If you meant to restore or join another \
              one, copy the *.key files into a new directory, and go on there with --data DIR.",
             data.display()
-        );
+        ));
     }
-    Ok(genesis)
+    Ok(Founding { genesis, notices })
 }
 
 /// What can't be changed about a cluster that was just founded.

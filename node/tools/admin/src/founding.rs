@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use causes::{Cause, Failure, at};
+use causes::Cause;
 use config::identity;
 use ledger::log::generation::Lineage;
 use ledger::{Genesis, NodeId};
@@ -12,6 +12,8 @@ use raft::FileDisk;
 use raft::offline::Image;
 use serde::Serialize;
 use server::cluster::recovery::{group_id, has_run};
+
+use crate::error::{Error, at};
 
 /// Founders that have only their keys. An empty ledger would reuse the id of a cluster that may have
 /// certified seals.
@@ -26,11 +28,7 @@ impl NewCluster {
     pub const NAME: &str = "new-cluster";
 
     /// The cause, if none of these nodes has data or a permit. They would wait for each other for ever.
-    pub async fn find(
-        data: &Path,
-        genesis: &Genesis,
-        nodes: &[NodeId],
-    ) -> Result<Option<NewCluster>, Failure> {
+    pub async fn find(data: &Path, genesis: &Genesis, nodes: &[NodeId]) -> Result<Option<NewCluster>, Error> {
         if identity::load_lineage(data, genesis)?.number() > 0 {
             return Ok(None);
         }
@@ -53,7 +51,7 @@ impl Cause for NewCluster {
     }
 }
 
-async fn has_only_its_key(data: &Path, genesis: &Genesis, node: NodeId) -> Result<bool, Failure> {
+async fn has_only_its_key(data: &Path, genesis: &Genesis, node: NodeId) -> Result<bool, Error> {
     let key_file = identity::node_key_path(data, node);
     if !key_file.exists() || identity::has_permit(&key_file, genesis)? {
         return Ok(false);

@@ -3,7 +3,7 @@
 //! The ledger doesn't record who made a grant, and revoking a key leaves its grants in force. Whoever had a
 //! stolen key could therefore go on reading through another.
 
-use ::causes::{Accepted, Cause, Command, Failure, Remedy, Report};
+use causes::{Accepted, Cause, Command, Remedy, Report};
 use config::identity::key_x;
 use ledger::{Action, PublicKey, Role, Scope};
 use protocol::Call as _;
@@ -13,7 +13,8 @@ use protocol::response::node::access::{ListedGrant, Rights};
 use serde::Serialize;
 use serde_json::Value;
 use session::Session;
-use terminal::causes;
+
+use crate::error::Error;
 
 /// A grant that stays in force, although the key that may have made it is revoked.
 #[derive(Serialize)]
@@ -27,11 +28,11 @@ impl Cause for KeptGrant<'_> {
     }
 }
 
-/// The admins, and all grants that the client's key may see.
-pub async fn all(client: &Session) -> Result<Rights, Failure> {
-    let mut rights = client.fetch(0, &access::List::new()).await?;
+/// The admins, and all grants that the session's key may see.
+pub async fn all(session: &Session) -> Result<Rights, Error> {
+    let mut rights = session.fetch(0, &access::List::new()).await?;
     while let Some(offset) = rights.next {
-        let page = client.fetch(0, &access::List::new().offset(offset)).await?;
+        let page = session.fetch(0, &access::List::new().offset(offset)).await?;
         rights.grants.extend(page.grants);
         rights.next = page.next;
     }
@@ -72,29 +73,18 @@ impl Revocation {
         Some(Revocation { key, only_scope })
     }
 
-    /// Stops the command until the user has decided on what the key may have granted.
-    pub async fn check(
-        &self,
-        client: &Session,
-        accepted: &Accepted,
-        prints_json: bool,
-    ) -> Result<(), Failure> {
-        let rights = all(client).await?;
+    /// Stops the command until the user has decided on what the key may have granted. Returns the causes that
+    /// the user has accepted.
+    pub async fn check(&self, session: &Session, accepted: &Accepted) -> Result<Vec<Report>, Error> {
+        let rights = all(session).await?;
         let key = key_x(&self.key);
         let reports = Vec::from_iter(possibly_made_by(&rights, &key, self.only_scope.as_ref()).map(report));
 
         let open = accepted.open(&reports);
         if open.is_empty() {
-            causes::note_accepted(&reports);
-            return Ok(());
+            return Ok(reports);
         }
-        if prints_json {
-            causes::print_json(&open);
-        }
-        Err(Failure::stopped(
-            "nothing was revoked. If the key is in the wrong hands, accept the cause at once, and revoke these grants afterwards",
-            &open,
-        ))
+        Err(Error::KeptGrants { open })
     }
 }
 

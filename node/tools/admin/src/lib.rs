@@ -12,7 +12,8 @@
 //! | [`cluster_file`] | finds the cluster file that a command uses |
 //! | [`grants`] | finds the grants that a revoked key may have made |
 //!
-//! The other modules are what these share.
+//! The other modules are what these share, and fail with an [`Error`]. Backups, recoveries and changes of members
+//! have errors of their own, which wrap it. Nothing here prints: warnings go to the caller's reporter.
 //!
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
@@ -24,6 +25,7 @@ pub mod cluster_file;
 pub mod dial_out;
 pub mod disk_source;
 pub mod drafts;
+mod error;
 pub mod fixed_settings;
 pub mod founding;
 pub mod grants;
@@ -37,3 +39,5 @@ pub mod recovery;
 pub mod signing;
 pub mod status;
 pub mod time_zone;
+
+pub use self::error::Error;

@@ -5,15 +5,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use causes::{Explain, Failure, Kind};
+use causes::{Explain, Kind, message};
 use config::{Cluster, identity};
 use gridseal_client::Connector;
 use ledger::{Genesis, NodeId};
 use protocol::request;
 use protocol::response::node::status::Status;
-use terminal::text;
+use reporter::Reporter;
 
 use crate::dial_out;
+use crate::error::Error;
 
 pub use gridseal_client::address::is_loopback;
 
@@ -44,9 +45,13 @@ pub async fn running(
     cluster: &Cluster,
     genesis: &Genesis,
     connector: &Connector,
-) -> Result<BTreeMap<NodeId, Status>, Failure> {
+    reporter: &Reporter,
+) -> Result<BTreeMap<NodeId, Status>, Error> {
     let client = connector.client(dial_out::callable_apis(cluster), Duration::from_secs(2));
-    let statuses = readable(client.fetch_local_all(&request::cluster::Status::new()).await?)?;
+    let statuses = readable(
+        client.fetch_local_all(&request::cluster::Status::new()).await?,
+        reporter,
+    )?;
     let ours = statuses.filter(|status| status.cluster.0 == genesis.cluster());
     Ok(ours.map(|status| (status.node, status)).collect())
 }
@@ -56,7 +61,10 @@ pub async fn running(
 ///
 /// # Errors
 /// If there are only malformed ones. A cluster of an older release would otherwise seem to be stopped.
-pub fn readable<T, E: Explain + Clone>(responses: Vec<Result<T, E>>) -> Result<impl Iterator<Item = T>, E> {
+pub fn readable<T, E: Explain + Clone>(
+    responses: Vec<Result<T, E>>,
+    reporter: &Reporter,
+) -> Result<impl Iterator<Item = T> + use<T, E>, E> {
     let has_readable = responses.iter().any(Result::is_ok);
     for response in &responses {
         if let Err(error) = response
@@ -65,10 +73,7 @@ pub fn readable<T, E: Explain + Clone>(responses: Vec<Result<T, E>>) -> Result<i
             if !has_readable {
                 return Err(error.clone());
             }
-            text::note(&format!(
-                "warning: a node's response was ignored: {}",
-                error.message().printed()
-            ));
+            reporter.note(message!("warning: a node's response was ignored: {why}"; why = error.message()));
         }
     }
     Ok(responses.into_iter().flatten())
@@ -84,10 +89,16 @@ mod tests {
     fn unreadable_nodes_are_not_taken_for_a_stopped_cluster() {
         let malformed = Error::Impossible("missing field".to_owned());
         let down = Error::NoAnswer("refused".to_owned());
-        let read = |responses: Vec<Result<u64, Error>>| readable(responses).map(Vec::from_iter);
+        let (reporter, events) = Reporter::collecting();
+        let read = |responses: Vec<Result<u64, Error>>| readable(responses, &reporter).map(Vec::from_iter);
 
         assert_eq!(read(vec![Err(down.clone())]), Ok(Vec::new()));
         assert_eq!(read(vec![Err(malformed.clone()), Ok(2)]), Ok(vec![2]));
         assert_eq!(read(vec![Err(down), Err(malformed.clone())]), Err(malformed));
+        assert_eq!(
+            events.try_iter().count(),
+            1,
+            "only the ignored response is reported"
+        );
     }
 }

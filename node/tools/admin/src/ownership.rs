@@ -11,10 +11,11 @@ use std::os::unix::fs::{MetadataExt as _, fchown};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use causes::Failure;
 use formatting::shell_word as quoted;
+use reporter::Reporter;
 use rustix::fs::{Mode, OFlags, open, openat};
-use terminal::errln;
+
+use crate::error::Error;
 
 /// The depth of the deepest files, as in `node-1/disk/before-…/log/FILE`.
 const DEPTH: usize = 5;
@@ -36,10 +37,11 @@ fn is_another_users(directory: &Metadata) -> bool {
 
 /// Runs a command that writes to these paths. As root, it then changes the owner of the new files, even if
 /// the command failed.
-pub async fn preserving(
+pub async fn preserving<E: From<Error>>(
     paths: Vec<PathBuf>,
-    command: impl Future<Output = Result<(), Failure>>,
-) -> Result<(), Failure> {
+    reporter: &Reporter,
+    command: impl Future<Output = Result<(), E>>,
+) -> Result<(), E> {
     if !rustix::process::geteuid().is_root() {
         return command.await;
     }
@@ -50,8 +52,8 @@ pub async fn preserving(
     paths.extend(missing.map(Path::to_owned).collect::<Vec<_>>());
     let before = owned_by_root(&paths).iter().map(|(_, file)| id(file)).collect();
     let outcome = command.await;
-    let changed = change_owners(&paths, &before);
-    outcome.and(changed)
+    let changed = change_owners(&paths, &before, reporter);
+    outcome.and(changed.map_err(E::from))
 }
 
 /// Warns if root runs a node in another user's directory, because a killed process changes no owners.
@@ -75,7 +77,11 @@ fn chown_command(owner: &Metadata, path: &Path) -> String {
     )
 }
 
-fn change_owners(paths: &BTreeSet<PathBuf>, before: &BTreeSet<FileId>) -> Result<(), Failure> {
+fn change_owners(
+    paths: &BTreeSet<PathBuf>,
+    before: &BTreeSet<FileId>,
+    reporter: &Reporter,
+) -> Result<(), Error> {
     let mut users = BTreeSet::new();
     for (path, file) in owned_by_root(paths) {
         let parent = path.parent().and_then(|parent| fs::metadata(parent).ok());
@@ -84,26 +90,26 @@ fn change_owners(paths: &BTreeSet<PathBuf>, before: &BTreeSet<FileId>) -> Result
         };
         let remedy = || chown_command(&parent, &path);
         if !before.contains(&id(&file)) {
-            inherit_owner(&path, id(&file)).map_err(|error| {
-                Failure::usage(format!(
-                    "{}: written, but its owner can't be changed ({error}); run: {}",
-                    path.display(),
-                    remedy()
-                ))
+            inherit_owner(&path, id(&file)).map_err(|source| Error::OwnerUnchanged {
+                path: path.clone(),
+                source,
+                chown: remedy(),
             })?;
             users.insert(parent.uid());
         } else if file.mode() & WORLD_READABLE == 0
             && (is_needed_by_node(&path) || (file.is_dir() && paths.contains(&path)))
         {
-            errln!(
+            reporter.note(format!(
                 "Warning: {} belongs to root. If the node runs as another user, run: {}",
                 path.display(),
                 remedy()
-            );
+            ));
         }
     }
     for user in users {
-        errln!("The new files belong to user {user}, like their directory.");
+        reporter.note(format!(
+            "The new files belong to user {user}, like their directory."
+        ));
     }
     Ok(())
 }

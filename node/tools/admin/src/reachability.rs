@@ -4,7 +4,6 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::time::Duration;
 
-use causes::{Failure, printed};
 use config::identity;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use gridseal_client::address::is_loopback;
@@ -12,6 +11,7 @@ use gridseal_client::{Client, Connector, simulated_nodes};
 use tokio::time::timeout;
 
 use crate::cluster_file;
+use crate::error::Error;
 
 /// How long a node may take to accept or refuse a connection.
 const CONNECT: Duration = Duration::from_secs(1);
@@ -42,7 +42,7 @@ impl Nodes {
 
 /// Fails if all of these nodes refuse connections, since there is then no cluster to wait for, or if retrying
 /// can't help because their certificates are refused.
-pub async fn check_listening(nodes: &Nodes) -> Result<(), Failure> {
+pub async fn check_listening(nodes: &Nodes) -> Result<(), Error> {
     if simulated_nodes().is_some() {
         return Ok(());
     }
@@ -56,28 +56,18 @@ pub async fn check_listening(nodes: &Nodes) -> Result<(), Failure> {
         match attempt {
             Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {}
             Ok(Err(error)) if error.kind() == ErrorKind::InvalidData => {
-                untrusted.get_or_insert(format!("{node}: {error}"));
+                untrusted.get_or_insert(Error::Untrusted {
+                    node: node.clone(),
+                    source: error,
+                });
             }
             // The node is listening, or has another problem that the request itself will report.
             _ => return Ok(()),
         }
     }
-    if let Some(why) = untrusted {
-        return Err(Failure::usage(why));
-    }
-    let start = if nodes.addresses.iter().all(|node| is_loopback(node)) && !nodes.is_production() {
-        format!(
-            "Start it with `{}` (and the same --data and --cluster, if any)",
-            printed("up")
-        )
-    } else {
-        format!(
-            "Start each node on its host, with `{}` or as a service",
-            printed("node")
-        )
-    };
-    Err(Failure::unavailable(format!(
-        "connection refused at {}: is the cluster up? {start}, or name another node with --node",
-        nodes.addresses.join(", ")
-    )))
+
+    Err(untrusted.unwrap_or_else(|| Error::ConnectionRefused {
+        nodes: nodes.addresses.clone(),
+        is_started_by_up: nodes.addresses.iter().all(|node| is_loopback(node)) && !nodes.is_production(),
+    }))
 }

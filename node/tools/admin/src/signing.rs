@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use causes::{Command, Failure};
+use causes::{Command, Message, message};
 use config::identity::{self, sign_envelope};
 use ed25519_dalek::{Signer as _, SigningKey};
 use gridseal_client::ApiRequest;
@@ -17,6 +17,8 @@ use server::runtime::admin_command::{self, AdminCommand, AdminTask};
 use session::leader;
 use session::{Response, Session};
 
+use crate::error::Error;
+
 /// How long a signed change stays valid.
 const LIFETIME_MS: u64 = 60_000;
 
@@ -26,25 +28,26 @@ pub const BACKUP_WARNING: &str = "warning: a backup can be restored only with th
 
 /// Signs the action with the admin's key and submits it once there is a leader. Retries send the same
 /// envelope, so it applies once.
-pub async fn submit(client: &Session, data: &Path, action: ledger::Action) -> Result<Response, Failure> {
+pub async fn submit(session: &Session, data: &Path, action: ledger::Action) -> Result<Response, Error> {
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
-    let view = leader::wait(client).await?;
+    let view = leader::wait(session).await?;
     let here = genesis.cluster();
     let there = view.status.cluster.0;
     if here != there {
-        return Err(Failure::usage(format!(
-            "{} belongs to cluster {here}, but the nodes belong to {there}",
-            data.display()
-        )));
+        return Err(Error::OtherNodes {
+            data: data.to_owned(),
+            here,
+            there,
+        });
     }
     let mut nonce = [0; 16];
-    identity::os_entropy(&mut nonce).map_err(|error| Failure::broken(error.to_string()))?;
+    identity::os_entropy(&mut nonce).map_err(Error::Entropy)?;
     let send = async |now: u64| {
         let not_after = Timestamp::ZERO.plus(now.saturating_add(LIFETIME_MS));
         let envelope = sign_envelope(&key, genesis.cluster(), nonce, not_after, action.clone());
         let request = Submit::new().envelope(base64url(&envelope.to_bytes()));
-        client.call(view.position, &ApiRequest::of(&request)).await
+        session.call(view.position, &ApiRequest::of(&request)).await
     };
     let mut response = send(view.now).await?;
     // The ledger's time has jumped since the node reported it.
@@ -61,9 +64,9 @@ pub(crate) fn order(
     cluster: ClusterId,
     view: &leader::View,
     task: AdminTask,
-) -> Result<ApiRequest, Failure> {
+) -> Result<ApiRequest, Error> {
     let mut nonce = [0; 16];
-    identity::os_entropy(&mut nonce).map_err(|error| Failure::broken(error.to_string()))?;
+    identity::os_entropy(&mut nonce).map_err(Error::Entropy)?;
     let order = AdminCommand {
         cluster,
         node: view.status.node,
@@ -79,17 +82,14 @@ pub(crate) fn order(
 
 /// What to tell an admin whose signature was recorded without completing the change; `None` if the change was
 /// made.
-pub fn pending_notice(response: &Response) -> Result<Option<String>, Failure> {
+pub fn pending_notice(response: &Response) -> Result<Option<Message>, Error> {
     if response.pending().is_none() {
         return Ok(None);
     }
     let Pending { pending, missing, .. } = response.decode()?;
-    Ok(Some(format!(
-        "Signed, but not in force yet: {} more admin(s) must run the same command, or: {}",
-        missing.admins,
-        Command::new("approve")
-            .operand(pending)
-            .option("key", "data/admin.key")
-            .printed()
+    Ok(Some(message!(
+        "Signed, but not in force yet: {} more admin(s) must run the same command, or: {approve}",
+        missing.admins;
+        approve = Command::new("approve").operand(pending).option("key", "data/admin.key")
     )))
 }

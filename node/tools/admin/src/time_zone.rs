@@ -2,32 +2,29 @@
 
 use std::path::Path;
 
-use causes::Failure;
 use config::identity;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use session::zone;
-use terminal::errln;
+
+use crate::error::Error;
 
 /// The one name of UTC that clusters use.
 pub const UTC: &str = "UTC";
 
 /// Stores the zone of a founded cluster, unless it has one. Another zone would shift its days and months.
-pub fn set_once(data: &Path, zone: &str) -> Result<(), Failure> {
+/// Returns whether it had none.
+pub fn set_once(data: &Path, zone: &str) -> Result<bool, Error> {
     match identity::load_time_zone(data)? {
-        Some(stored) if stored == zone => Ok(()),
-        Some(stored) => Err(Failure::usage(format!(
-            "--zone {zone}: this cluster has the time zone {stored}. If that is wrong, write the right one into {} on every node's \
-             machine, and restart the nodes",
-            identity::time_zone_path(data).display()
-        ))),
+        Some(stored) if stored == zone => Ok(false),
+        Some(stored) => Err(Error::OtherZone {
+            asked: zone.to_owned(),
+            stored,
+            path: identity::time_zone_path(data),
+        }),
         None => {
             identity::write_time_zone(data, zone)?;
-            errln!(
-                "{} Nodes that are running report it after a restart.",
-                notice(zone)
-            );
-            Ok(())
+            Ok(true)
         }
     }
 }
@@ -38,10 +35,9 @@ pub fn notice(zone: &str) -> String {
 }
 
 /// Reads a zone that bills can name, and returns its IANA name.
-pub fn parse_name(text: &str) -> Result<String, String> {
-    let zone = zone::parse(text).map_err(|why| why.to_string())?;
-    name_of(&zone)
-        .ok_or_else(|| "expected a zone such as Asia/Kolkata, or whole hours such as UTC+1".to_owned())
+pub fn parse_name(text: &str) -> Result<String, Error> {
+    let zone = zone::parse(text).map_err(|why| Error::InvalidZone { why })?;
+    name_of(&zone).ok_or(Error::UnnamedZone)
 }
 
 /// The name of this machine's zone; `None` if it has only rules.
@@ -120,8 +116,22 @@ mod tests {
 
     #[test]
     fn a_clusters_zone_has_one_name_that_fits_a_proof() {
-        assert_eq!(parse_name("europe/berlin").as_deref(), Ok("Europe/Berlin"));
-        assert_eq!(parse_name("UTC+0").as_deref(), Ok(UTC));
-        assert!(parse_name("UTC+5:30").is_err());
+        assert_eq!(parse_name("europe/berlin").ok().as_deref(), Some("Europe/Berlin"));
+        assert_eq!(parse_name("UTC+0").ok().as_deref(), Some(UTC));
+        assert!(matches!(parse_name("UTC+5:30"), Err(Error::UnnamedZone)));
+        assert!(matches!(
+            parse_name("Berlin time"),
+            Err(Error::InvalidZone { .. })
+        ));
+    }
+
+    #[test]
+    fn a_clusters_zone_is_stored_once() {
+        let data = tempfile::tempdir().expect("a directory");
+        let set = |zone| set_once(data.path(), zone);
+
+        assert!(matches!(set("Europe/Berlin"), Ok(true)));
+        assert!(matches!(set("Europe/Berlin"), Ok(false)));
+        assert!(matches!(set(UTC), Err(Error::OtherZone { stored, .. }) if stored == "Europe/Berlin"));
     }
 }

@@ -76,6 +76,7 @@ impl Reader {
     pub async fn read_nodes(&mut self, client: &Session, visit: &mut Visitor<'_>) -> Result<Claims, Failure> {
         let statuses = Vec::from_iter(readable(
             client.fetch_all(&request::cluster::Status::new()).await?,
+            client.reporter(),
         )?);
         let certified = |block: &Block| block.certified.then_some((block.index, block.digest.0));
         let newest_blocks = statuses.iter().filter_map(|status| status.newest_block.as_ref());
@@ -93,7 +94,7 @@ impl Reader {
             return Ok(Vec::new());
         };
         let request = request::cluster::Blocks::new().from(newest).limit(1);
-        let responses = readable(client.fetch_all(&request).await?)?;
+        let responses = readable(client.fetch_all(&request).await?, client.reporter())?;
         Ok(responses
             .filter_map(|blocks| certified(blocks.first()?))
             .collect())
@@ -166,7 +167,7 @@ impl Reader {
         reporter: &Reporter,
         visit: &mut Visitor<'_>,
     ) -> Result<Claims, Failure> {
-        let (path, image) = disk_source::open(from, &self.genesis).await?;
+        let (path, image) = disk_source::open(from, &self.genesis, reporter).await?;
         let (kept, certified) = disk_log::read(&image).await.map_err(at(&path))?;
         let tail: Vec<_> = kept.tail_chunks().collect::<Result<_, _>>().map_err(at(&path))?;
 
@@ -254,8 +255,8 @@ fn scratch_file() -> Result<File, Failure> {
 }
 
 /// Checks the files that the snapshot of a disk refers to, and returns their number.
-pub async fn check_files(from: &Path, genesis: &Genesis) -> Result<usize, Failure> {
-    let (path, image) = disk_source::open(from, genesis).await?;
+pub async fn check_files(from: &Path, genesis: &Genesis, reporter: &Reporter) -> Result<usize, Failure> {
+    let (path, image) = disk_source::open(from, genesis, reporter).await?;
     let files = image.attachments();
 
     let mut damaged = String::new();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use admin::cluster_file::openness;
 use admin::member_files::{MemberFiles, all_addresses};
 use admin::plain_text;
-use causes::{Command, Failure, at, message, printed};
+use causes::{Command, Failure, Message, message};
 use config::https::HttpsIdentity;
 use config::identity::host_certificate::{HostCertificate, generated_files, https_files};
 use config::identity::{
@@ -62,17 +62,18 @@ impl Overrides {
 
             if files.is_none() {
                 if joint && file.is_some_and(|file| serves_certificate_of_card(member, file)) {
-                    return Err(at(&https_files(data).key)(format!(
-                        "no such file; it holds the certificate of this node's card. Put your copy back, or repeat `{}` with --renew. \
+                    return Err(Failure::usage(message!(
+                        "{}: no such file; it holds the certificate of this node's card. Put your copy back, or repeat `{card}` with --renew. \
                          If a proxy serves that certificate, give the node another bind_api, such as a port of 127.0.0.1",
-                        printed("keys card")
+                        https_files(data).key.display();
+                        card = Command::new("keys card")
                     )));
                 }
                 open.extend(plain_text::of_api(cluster, member, data));
             }
             if open.is_empty() {
                 let checked = check_scheme(member, files.is_some());
-                checked.map_err(|why| Failure::usage(format!("{}: {why}", cluster.source)))?;
+                checked.map_err(|why| Failure::usage(message!("{}: {why}", cluster.source; why = why)))?;
             }
         }
         openness::check(cluster, open, "the node was not started")?;
@@ -124,19 +125,20 @@ fn serves_certificate_of_card(member: &Member, cluster_file: &Path) -> bool {
 
 /// Checks that the API address's scheme matches what the node serves. With a different bind address, a proxy
 /// may terminate TLS.
-fn check_scheme(member: &Member, serves_https: bool) -> Result<(), String> {
+fn check_scheme(member: &Member, serves_https: bool) -> Result<(), Message> {
     let id = member.id;
     let (https, authority) = split_scheme(&member.api);
     match (https, serves_https) {
         _ if authority != member.bind_api => Ok(()),
-        (true, false) => Err(format!(
-            "node {id} has an https:// address but no certificate; copy the node-{id}/https.key that `{}` \
-             makes, set https_cert and https_key in its [[node]], or pass --https-cert and --https-key",
-            printed("keys certificates")
+        (true, false) => Err(message!(
+            "node {id} has an https:// address but no certificate; copy the node-{id}/https.key that `{certificates}` \
+             makes, set https_cert and https_key in its [[node]], or pass --https-cert and --https-key";
+            certificates = Command::new("keys certificates")
         )),
         (false, true) => Err(format!(
             "node {id} has a certificate, so its address must be api = \"https://{authority}\""
-        )),
+        )
+        .into()),
         _ => Ok(()),
     }
 }

@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use admin::{cluster_file, member_files};
+use causes::Explain as _;
 use config::{Cluster, Member};
 use gridseal_client::Connector;
 use ledger::NodeId;
@@ -129,7 +130,7 @@ impl MemberMonitor {
             }
             Ok(_) => {}
             Err(why) => {
-                tracing::warn!(why = %why.message, "can't reload the cluster file or its tls.ca; the previous ones stay in use")
+                tracing::warn!(why = %why.message(), "can't reload the cluster file or its tls.ca; the previous ones stay in use")
             }
         }
     }

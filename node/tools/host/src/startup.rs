@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use causes::{Failure, printed};
+use causes::{Command, Failure, message};
 use formatting::shell_word as quoted;
 use server::base::seams::Seams;
 use server::cluster::restored;
@@ -41,17 +41,17 @@ pub fn is_unused(disk: &Path) -> bool {
 /// Converts a startup error. Those that the user can fix, such as wrong settings or a port in use, become
 /// usage errors.
 fn not_started(error: &StartError, directory: &Path) -> Failure {
-    let why = error.message().printed();
+    let why = error.message();
     match error {
         StartError::Raft(raft::StartError::Locked(_)) => Failure::usage(format!(
             "{}: another process runs this node; stop it first, or use another directory with --data DIR",
             directory.display()
         )),
-        StartError::LostDisk(_) => Failure::usage(format!("{}: {why}", directory.display())),
-        StartError::OtherGeneration { found, expected } if found > expected => Failure::usage(format!(
+        StartError::LostDisk(_) => Failure::usage(message!("{}: {why}", directory.display(); why = why)),
+        StartError::OtherGeneration { found, expected } if found > expected => Failure::usage(message!(
             "{}: the disk belongs to generation {found} of the cluster; copy the generation.json that `{recover}` wrote into the data directory",
-            directory.display(),
-            recover = printed("recover")
+            directory.display();
+            recover = Command::new("recover")
         )),
         StartError::OtherGeneration { .. } => {
             let disk = quoted(&directory.display().to_string());

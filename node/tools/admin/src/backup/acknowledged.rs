@@ -16,6 +16,7 @@ use raft::FileDisk;
 use raft::offline::{self, Image};
 use tokio::time::timeout;
 
+use super::error::Error;
 use crate::{dial_out, local_nodes};
 use server::cluster::recovery;
 
@@ -41,12 +42,12 @@ impl Acknowledged {
         lineage: &Lineage,
         running: &BTreeMap<NodeId, Status>,
         connector: &Connector,
-    ) -> Result<Acknowledged, String> {
+    ) -> Result<Acknowledged, Error> {
         if running.is_empty() {
             let end = end_of_all_logs(cluster, data, genesis, lineage).await;
-            return end
-                .map(Acknowledged::Stored)
-                .ok_or_else(|| format!("no node of {} answers", cluster.source));
+            return end.map(Acknowledged::Stored).ok_or_else(|| Error::NoNodeAnswers {
+                cluster_file: cluster.source.clone(),
+            });
         }
         let is_ours =
             |status: &Status| status.cluster.0 == genesis.cluster() && status.generation.id.0 == lineage.id();
@@ -55,11 +56,10 @@ impl Acknowledged {
             .iter()
             .map(|api| Box::pin(async { status_after_read(api, connector).await.filter(is_ours).ok_or(()) }));
         let Ok(Ok((confirmed, _))) = timeout(TIMEOUT, select_ok(asked)).await else {
-            return Err(format!(
-                "no majority of the nodes of {} answers for generation {}",
-                cluster.source,
-                lineage.number()
-            ));
+            return Err(Error::NoMajority {
+                cluster_file: cluster.source.clone(),
+                generation: lineage.number(),
+            });
         };
         // Take the highest index of all ready nodes, so that one dishonest node can't understate it.
         let working = running

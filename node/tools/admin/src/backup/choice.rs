@@ -5,16 +5,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use causes::{Failure, at};
 use config::{Cluster, SHIPPED};
 use ledger::{Genesis, NodeId};
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
 use raft::FileDisk;
 use raft::offline::{self, Image};
-use serde_json::json;
-use terminal::errln;
+use reporter::Reporter;
 
+use super::error::{Error, Unfit};
+use crate::error::at;
 use crate::{fixed_settings, local_nodes};
 
 /// The text of the cluster file, unless it may be another cluster's, or a recovery with it would revoke some
@@ -24,19 +24,20 @@ pub fn cluster_text(
     genesis: &Genesis,
     voters: &[NodeId],
     is_confirmed: bool,
-) -> Result<Option<Vec<u8>>, Failure> {
+    reporter: &Reporter,
+) -> Result<Option<Vec<u8>>, Error> {
     let mut unlisted = voters.to_vec();
     unlisted.retain(|node| cluster.node(*node).is_none());
     let lack = (!unlisted.is_empty()).then(|| format!("the file lacks {}", named(&unlisted)));
     let doubt = match (fixed_settings::contradiction(cluster, genesis).or(lack), file) {
         (Some(why), _) => format!("{} doesn't describe this cluster: {why}", cluster.source),
-        (None, Some(file)) => return fs::read(file).map(Some).map_err(at(file)),
+        (None, Some(file)) => return Ok(Some(fs::read(file).map_err(at(file))?)),
         (None, None) if is_confirmed => return Ok(Some(SHIPPED.into())),
         (None, None) => "there is no cluster.toml here, and nothing confirms the built-in one".to_owned(),
     };
-    errln!(
+    reporter.note(format!(
         "Warning: the backup gets no cluster file, because {doubt}. Name the right one with --cluster, or keep a copy of it."
-    );
+    ));
     Ok(None)
 }
 
@@ -46,7 +47,7 @@ pub async fn choose(
     only: Option<NodeId>,
     running: &BTreeMap<NodeId, Status>,
     group: [u8; 32],
-) -> Result<(NodeId, PathBuf), Failure> {
+) -> Result<(NodeId, PathBuf), Error> {
     let mut best = None;
     let mut unfit = Vec::new();
     let mut disks = local_nodes::disks(data);
@@ -55,12 +56,8 @@ pub async fn choose(
         let files = Arc::new(FileDisk::read_only(&disk));
         let owner = offline::Owner::of(files.clone()).await.ok().flatten();
         let rank = match running.get(&node) {
-            _ if owner.is_none_or(|owner| owner.group != group) => {
-                Err("has no data of this cluster and generation".to_owned())
-            }
-            Some(status) if !status.alarms.is_empty() => {
-                Err(format!("has raised an alarm: {}", json!(status.alarms)))
-            }
+            _ if owner.is_none_or(|owner| owner.group != group) => Err(Unfit::Foreign),
+            Some(status) if !status.alarms.is_empty() => Err(Unfit::Alarms(status.alarms.clone())),
             Some(status) => Ok((status.is_ready(), None, Some(status.committed))),
             None => match Image::open(files).await {
                 // Running nodes are ranked by their commit index, so the last entry counts only if all
@@ -70,20 +67,19 @@ pub async fn choose(
                     image.last().filter(|_| running.is_empty()),
                     image.committed(),
                 )),
-                Err(error) => Err(format!("can't be read: {error}")),
+                Err(error) => Err(Unfit::Unreadable(error)),
             },
         };
         match rank {
             Ok(rank) => best = best.max(Some((rank, node, disk))),
-            Err(why) => unfit.push(format!("node {node} {why}")),
+            Err(why) => unfit.push((node, why)),
         }
     }
-    best.map(|(_, node, disk)| (node, disk)).ok_or_else(|| {
-            let which = only.map_or("any node".to_owned(), |id| format!("node {id}"));
-            at(data)(if unfit.is_empty() {
-format!("has no data of {which}; run this on the node's machine, and name its data directory with --data")
-} else {
-unfit.join("; ")
-})
-        })
+
+    let data = data.to_owned();
+    match best {
+        Some((_, node, disk)) => Ok((node, disk)),
+        None if unfit.is_empty() => Err(Error::NoDisk { data, only }),
+        None => Err(Error::NoFitDisk { data, nodes: unfit }),
+    }
 }

@@ -4,13 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use causes::Failure;
 use raft::FileDisk;
 use raft::offline::{self, Image};
 use server::cluster::recovery;
 use session::poll::Poll;
 
 use super::acknowledged::Acknowledged;
+use super::error::Error;
 use super::repair::Repairer;
 
 /// How long the node may take to have on its disk what the cluster had committed when the backup began.
@@ -29,7 +29,7 @@ pub async fn up_to(
     to: &Path,
     goal: Option<Acknowledged>,
     repairer: &Repairer<'_>,
-) -> Result<Image, Failure> {
+) -> Result<Image, Error> {
     let mut poll = None;
     loop {
         let image = copy_once(disk, to, repairer).await?;
@@ -44,7 +44,7 @@ pub async fn up_to(
 }
 
 /// Copies the disk, after having the node repair the archive files that turn out to be damaged.
-async fn copy_once(disk: &Path, to: &Path, repairer: &Repairer<'_>) -> Result<Image, Failure> {
+async fn copy_once(disk: &Path, to: &Path, repairer: &Repairer<'_>) -> Result<Image, Error> {
     let source = Arc::new(FileDisk::read_only(disk));
     let target = Arc::new(FileDisk::new(to));
     let mut rounds = 0;
@@ -58,7 +58,10 @@ async fn copy_once(disk: &Path, to: &Path, repairer: &Repairer<'_>) -> Result<Im
         let damaged = offline::damaged_attachments(source.clone(), target.clone()).await;
         let damaged = damaged.unwrap_or_default();
         if damaged.is_empty() || rounds == MAX_REPAIR_ROUNDS {
-            return Err(Failure::usage(format!("can't copy {}: {error}", disk.display())));
+            return Err(Error::Uncopied {
+                disk: disk.to_owned(),
+                source: error,
+            });
         }
 
         repairer.repair(disk, &damaged).await?;

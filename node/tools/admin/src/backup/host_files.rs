@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use causes::Failure;
 use config::Tls;
 use config::identity::{self, host_certificate};
-use terminal::errln;
+use reporter::Reporter;
 
+use super::error::Error;
 use crate::{local_nodes, member_files};
 
 /// The backup's directory for certificates that can't keep their path relative to the cluster file.
@@ -51,7 +51,7 @@ pub struct HostFiles {
 
 impl HostFiles {
     /// `cluster_file` is `None` for the built-in one.
-    pub fn find(data: &Path, cluster_file: Option<&Path>) -> Result<HostFiles, Failure> {
+    pub fn find(data: &Path, cluster_file: Option<&Path>, reporter: &Reporter) -> Result<HostFiles, Error> {
         let tls = cluster_file.map_or(Ok(Tls::default()), Tls::read)?;
         let local = local_nodes::ids(data);
         let mut private = keys_in(data);
@@ -77,10 +77,10 @@ impl HostFiles {
                     name: name_in_backup(original, directory, certificates.len() + 1),
                     text: member_files::public_part(&String::from_utf8_lossy(&bytes)),
                 }),
-                Err(error) => errln!(
+                Err(error) => reporter.note(format!(
                     "Warning: the backup lacks {}, which the cluster file names: {error}. Keep a copy of it.",
                     original.display()
-                ),
+                )),
             }
         }
 

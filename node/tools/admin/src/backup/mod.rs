@@ -3,6 +3,9 @@
 pub mod acknowledged;
 pub mod choice;
 pub mod copy;
+mod error;
 pub mod host_files;
 pub mod repair;
 pub mod staging;
+
+pub use self::error::{Error, Unfit};

@@ -4,7 +4,6 @@
 use std::path::Path;
 use std::time::Duration;
 
-use causes::Failure;
 use config::identity;
 use ed25519_dalek::SigningKey;
 use gridseal_client::Connector;
@@ -12,12 +11,13 @@ use ledger::crypto::jws::base64url;
 use ledger::{Digest, NodeId};
 use protocol::response::node::status::Status;
 use raft::Attachment;
+use reporter::Reporter;
 use server::runtime::admin_command::AdminTask;
 use session::Session;
 use session::leader;
 use session::poll::Poll;
-use terminal::text;
 
+use super::error::Error;
 use crate::signing;
 
 /// How long the node may take to fetch one file, which allows for a home's line.
@@ -36,18 +36,20 @@ pub struct Repairer<'a> {
     pub status: Option<&'a Status>,
     /// How it is reached.
     pub connector: &'a Connector,
+    /// Where repairs are reported.
+    pub reporter: &'a Reporter,
 }
 
 impl Repairer<'_> {
     /// Returns once the node has intact copies of these files.
-    pub(crate) async fn repair(&self, disk: &Path, damaged: &[Attachment]) -> Result<(), Failure> {
+    pub(crate) async fn repair(&self, disk: &Path, damaged: &[Attachment]) -> Result<(), Error> {
         let node = self.node;
         let mut failures = Vec::new();
         // The node is asked for all files, so that it repairs what it can, and `status` counts the others.
         for file in damaged {
             let path = disk.join("archive").join(&file.name);
             match self.fetch(file).await {
-                Ok(()) => text::note(&format!(
+                Ok(()) => self.reporter.note(format!(
                     "{} was damaged, and node {node} has repaired it.",
                     path.display()
                 )),
@@ -55,27 +57,26 @@ impl Repairer<'_> {
             }
         }
 
-        let Some((path, why)) = failures.first() else {
+        let mut failures = failures.into_iter();
+        let Some((file, why)) = failures.next() else {
             return Ok(());
         };
-        let others = match failures.len() - 1 {
-            0 => String::new(),
-            count => format!(", as are {count} more file(s)"),
-        };
-        Err(text::printable_failure(Failure::usage(format!(
-            "{} is corrupt or missing{others}, and node {node} can't repair it: {}. No backup was written. Start all nodes, or copy \
-             that file there from another node or an earlier backup, and then repeat this command. Or back up another node",
-            path.display(),
-            why.message.printed()
-        ))))
+        Err(Error::Unrepaired {
+            node,
+            file,
+            other_files: failures.len(),
+            why: Box::new(why),
+        })
     }
 
-    async fn fetch(&self, file: &Attachment) -> Result<(), Failure> {
+    async fn fetch(&self, file: &Attachment) -> Result<(), Error> {
         let (Some(api), Some(status)) = (self.api, self.status) else {
-            return Err(Failure::unavailable("it doesn't respond".to_owned()));
+            return Err(Error::RepairerIsDown);
         };
-        let client = self.connector.client([api.to_owned()], TIMEOUT);
-        let client = Session::new(client, terminal::events::printer(causes::Command::printed));
+        let session = Session::new(
+            self.connector.client([api.to_owned()], TIMEOUT),
+            self.reporter.clone(),
+        );
         let key = self.key_in_use(status)?;
         let task = AdminTask::Repair {
             file: Digest(file.digest),
@@ -83,22 +84,27 @@ impl Repairer<'_> {
 
         let poll = Poll::new(PAUSE, TIMEOUT);
         loop {
-            let view = leader::best_view(&client).await?;
+            let view = leader::best_view(&session).await?;
             let order = signing::order(&key, status.cluster.0, &view, task)?;
-            let response = client.request(0, &order).await?.map_err(Failure::unavailable)?;
+            let response = session
+                .request(0, &order)
+                .await?
+                .map_err(session::Error::silence)?;
             if response.is_ok() {
                 return Ok(());
             }
 
             let is_temporary = matches!(response.code(), "outcome_unknown" | "expired" | "busy");
             if !is_temporary || !poll.again().await {
-                return Err(Failure::refused(response.reason()));
+                return Err(Error::RepairRefused {
+                    reason: response.reason(),
+                });
             }
         }
     }
 
     /// The key with which the node runs. After `keys renew`, that is an earlier one until the node restarts.
-    fn key_in_use(&self, status: &Status) -> Result<SigningKey, Failure> {
+    fn key_in_use(&self, status: &Status) -> Result<SigningKey, Error> {
         let path = identity::node_key_path(self.data, self.node);
         let is_in_use = |key: &SigningKey| base64url(&identity::public(key).0) == status.key.x;
 

@@ -8,10 +8,11 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
-use causes::{Failure, at};
 use config::identity;
 
+use super::error::Error;
 use crate::disk_source::{STAGING, UNFINISHED_MANIFEST};
+use crate::error::at;
 
 /// A staging directory on the target's file system. Dropping it deletes what was not published.
 pub struct Staging<'a> {
@@ -25,15 +26,15 @@ pub struct Staging<'a> {
 
 /// Refuses a target that holds anything but a new file system's `lost+found` or an abandoned staging
 /// directory. Returns whether it exists.
-pub fn check_target(target: &Path) -> Result<bool, Failure> {
+pub fn check_target(target: &Path) -> Result<bool, Error> {
     let entries = match fs::read_dir(target) {
         Err(error) if error.kind() == io::ErrorKind::NotFound && !target.is_symlink() => return Ok(false),
         entries => entries.map_err(at(target))?,
     };
     if target.join(UNFINISHED_MANIFEST).exists() {
-        return Err(at(target)(
-            "holds part of an interrupted backup, which can't be restored; empty it, or name a new directory",
-        ));
+        return Err(Error::TargetHasInterruptedBackup {
+            path: target.to_owned(),
+        });
     }
     for entry in entries {
         let entry = entry.map_err(at(target))?;
@@ -41,14 +42,14 @@ pub fn check_target(target: &Path) -> Result<bool, Failure> {
             Some("lost+found") => {}
             Some(STAGING) if is_abandoned(&entry.path()) => {}
             Some(STAGING) => {
-                return Err(at(&entry.path())(
-                    "another backup is running or was interrupted; wait for it, or delete this directory",
-                ));
+                return Err(Error::TargetInUse {
+                    staging: entry.path(),
+                });
             }
             _ => {
-                return Err(at(target)(
-                    "already exists; a backup never overwrites, so name a new directory",
-                ));
+                return Err(Error::TargetExists {
+                    path: target.to_owned(),
+                });
             }
         }
     }
@@ -75,7 +76,7 @@ fn remove_abandoned(parent: &Path, prefix: &str) -> io::Result<()> {
 
 impl<'a> Staging<'a> {
     /// Creates the staging directory for a backup to `target`, and locks its manifest.
-    pub fn create(target: &'a Path) -> Result<Self, Failure> {
+    pub fn create(target: &'a Path) -> Result<Self, Error> {
         let is_inside = check_target(target)?;
         let path = if is_inside {
             remove_abandoned(target, STAGING).map_err(at(target))?;
@@ -171,7 +172,14 @@ mod tests {
     fn a_running_backup_is_left_alone() {
         let dir = tempfile::tempdir().expect("a directory");
         let running = Staging::create(dir.path()).expect("it is empty");
-        assert!(Staging::create(dir.path()).is_err());
+        assert!(matches!(
+            Staging::create(dir.path()),
+            Err(Error::TargetInUse { .. })
+        ));
         running.publish("{}").expect("its files are still there");
+        assert!(matches!(
+            check_target(dir.path()),
+            Err(Error::TargetExists { .. })
+        ));
     }
 }

@@ -6,13 +6,11 @@ pub mod running_up;
 
 use std::path::{Path, PathBuf};
 
-use causes::{Failure, printed};
 use config::{Cluster, Tls};
-use formatting::shell_word as quoted;
 use gridseal_client::Connector;
-use terminal::errln;
 
 use self::running_up::{Announcement, RunningUp};
+use crate::error::Error;
 
 /// The cluster file in the current directory.
 pub const HERE: &str = "cluster.toml";
@@ -32,12 +30,12 @@ pub struct Found {
 }
 
 /// The cluster file of the command line, else `./cluster.toml`, else the built-in one.
-pub fn find(named: Option<&Path>, connector: &Connector) -> Result<Found, Failure> {
+pub fn find(named: Option<&Path>, connector: &Connector) -> Result<Found, Error> {
     find_with_data(named, Path::new(DATA), connector)
 }
 
 /// [`find`] for a party whose data directory is `data`, or else the default one beside the cluster file.
-pub fn find_with_data(named: Option<&Path>, data: &Path, connector: &Connector) -> Result<Found, Failure> {
+pub fn find_with_data(named: Option<&Path>, data: &Path, connector: &Connector) -> Result<Found, Error> {
     let here = Path::new(HERE);
     let Some(path) = named.or(here.exists().then_some(here)) else {
         return Ok(Found {
@@ -55,7 +53,10 @@ pub fn find_with_data(named: Option<&Path>, data: &Path, connector: &Connector) 
         connector = connector.with_plain_text();
     }
     if let Some(ca) = tls.ca {
-        let unusable = |why| Failure::usage(format!("{}: tls.ca: {why}", cluster.source));
+        let unusable = |why| Error::UnusableCa {
+            cluster_file: cluster.source.clone(),
+            why,
+        };
         connector = connector.with_ca_file(&ca).map_err(unusable)?;
     }
 
@@ -68,22 +69,9 @@ pub fn find_with_data(named: Option<&Path>, data: &Path, connector: &Connector) 
 
 /// Like [`find`], for a command that only calls nodes. By default it calls those of the `up` that runs in
 /// this directory.
-pub fn for_calls(named: Option<&Path>, connector: &Connector) -> Result<Found, Failure> {
+pub fn for_calls(named: Option<&Path>, connector: &Connector) -> Result<Found, Error> {
     let file = named.map(Path::to_owned).or_else(|| running_up()?.cluster);
     find(file.as_deref(), connector)
-}
-
-/// Warns if a command works on the default data directory, although the other commands here go to a cluster
-/// with another.
-pub fn warn_of_other_data(data: &Path) {
-    if let Some(other) = other_data(data) {
-        let other = quoted(&other.display().to_string());
-        errln!(
-            "warning: this command works on the directory {DATA}, but the `{}` that runs here uses {other}. For that cluster, add \
-             --data {other}.",
-            printed("up")
-        );
-    }
 }
 
 /// The data directory of the `up` that runs here, if `data` is the default and another one.

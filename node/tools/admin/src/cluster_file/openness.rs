@@ -1,29 +1,26 @@
 //! Refuses a cluster file that would open the ledger to strangers.
 
-use ::causes::{Failure, Remedy, Report, printed};
+use causes::{Remedy, Report};
 use config::{Cluster, Exposure, split_scheme};
 use gridseal_client::address::is_loopback;
 use ledger::Genesis;
-use terminal::causes;
+
+use crate::error::Error;
 
 /// Stops at the causes that the cluster file doesn't accept: those of `plain-text` that the caller has found,
 /// and `open-development`. `consequence` says what the command has left undone.
-pub fn check(cluster: &Cluster, plain_text: Vec<Report>, consequence: &str) -> Result<(), Failure> {
+pub fn check(cluster: &Cluster, plain_text: Vec<Report>, consequence: &'static str) -> Result<(), Error> {
     let mut open = Vec::from_iter(open_development(cluster));
     open.extend(plain_text);
     if open.is_empty() {
         return Ok(());
     }
-    causes::print(&open);
 
-    let mut names = Vec::from_iter(open.iter().map(|report| format!("{:?}", report.name)));
-    names.dedup();
-    Err(Failure::refused(format!(
-        "{consequence}. Remedy what is named above, and repeat the command. If it is intended, add {} to `accept = [...]` at the \
-         top of {}",
-        names.join(" and "),
-        cluster.source
-    )))
+    Err(Error::Exposed {
+        cluster_file: cluster.source.clone(),
+        open,
+        consequence,
+    })
 }
 
 /// The open cause of a development cluster that other hosts could reach.
@@ -48,15 +45,11 @@ fn open_development(cluster: &Cluster) -> Option<Report> {
 }
 
 /// Refuses public reads in a jointly founded cluster.
-pub fn check_reads(cluster: &Cluster, genesis: &Genesis) -> Result<(), Failure> {
+pub fn check_reads(cluster: &Cluster, genesis: &Genesis) -> Result<(), Error> {
     if genesis.is_joint() && cluster.accept.contains(Exposure::PUBLIC_READS) {
-        return Err(Failure::usage(format!(
-            "{}: a jointly founded cluster can't accept \"{}\", because one party would publish everybody's data. Delete it from \
-             `accept`, and give each reader a role with `{role_grant}`",
-            cluster.source,
-            Exposure::PUBLIC_READS,
-            role_grant = printed("role grant")
-        )));
+        return Err(Error::JointPublicReads {
+            cluster_file: cluster.source.clone(),
+        });
     }
     Ok(())
 }

@@ -3,12 +3,12 @@
 //! The record travels with that file to customers and into backups. It is a comment, because earlier releases
 //! refuse unknown options.
 
-use causes::{Failure, at};
 use config::identity::card::{Card, SignedCard};
 use config::identity::{key_x, parse_key_x};
 use ledger::{Genesis, NodeId, PublicKey};
 
 use super::{MemberFiles, whole_lines};
+use crate::error::Error;
 
 #[derive(Debug, PartialEq)]
 struct Record {
@@ -49,7 +49,7 @@ fn label(id: NodeId) -> String {
 
 impl MemberFiles {
     /// Whether a card has both keys that were last accepted for a node. At first those are the genesis's.
-    pub fn has_accepted_keys(&self, id: NodeId, card: &Card, genesis: &Genesis) -> Result<bool, Failure> {
+    pub fn has_accepted_keys(&self, id: NodeId, card: &Card, genesis: &Genesis) -> Result<bool, Error> {
         if let Some(record) = self.record(id)? {
             return Ok(record.node_key == card.node_key && record.admin_key == card.admin_key);
         }
@@ -59,7 +59,7 @@ impl MemberFiles {
 
     /// Whether these files have a later card for this node. Its keys don't matter, because a party may have
     /// replaced both.
-    pub fn has_newer_card(&self, id: NodeId, signed: &SignedCard) -> Result<bool, Failure> {
+    pub fn has_newer_card(&self, id: NodeId, signed: &SignedCard) -> Result<bool, Error> {
         let record = self.record(id)?;
         if let Some(record) = &record
             && record.created > signed.card.created.get()
@@ -79,7 +79,7 @@ impl MemberFiles {
     }
 
     /// Writes the record below the header of the node's section, so that it is removed with that section.
-    pub(super) fn record_card(&mut self, id: NodeId, card: &Card) -> Result<(), Failure> {
+    pub(super) fn record_card(&mut self, id: NodeId, card: &Card) -> Result<(), Error> {
         let record = Record {
             created: card.created.get(),
             node_key: card.node_key,
@@ -97,7 +97,7 @@ impl MemberFiles {
         Ok(())
     }
 
-    fn record(&self, id: NodeId) -> Result<Option<Record>, Failure> {
+    fn record(&self, id: NodeId) -> Result<Option<Record>, Error> {
         let label = label(id);
         let Some(line) = self.labelled_line(&label) else {
             return Ok(None);
@@ -108,9 +108,10 @@ impl MemberFiles {
             .and_then(Record::parse)
         {
             Some(record) => Ok(Some(record)),
-            None => Err(at(&self.path)(format!(
-                "expected a time and two keys after {label:?}; copy that line from a member's cluster file"
-            ))),
+            None => Err(Error::DamagedCardRecord {
+                path: self.path.clone(),
+                label,
+            }),
         }
     }
 }
@@ -135,7 +136,7 @@ mod tests {
             let file = format!("# {0} 1\n{1} 2\n  {0} {text}\r\n", label(4), label(41));
             MemberFiles::new(Path::new("cluster.toml"), file).record(4)
         };
-        assert_eq!(read(&text), Ok(Some(record)));
+        assert_eq!(read(&text).expect("intact"), Some(record));
 
         for position in 0..text.len() {
             for damage in ["\n", "é", "\0", " x "] {

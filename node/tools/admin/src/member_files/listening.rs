@@ -10,13 +10,13 @@
 use std::net::IpAddr;
 use std::ops::Range;
 
-use causes::Failure;
 use config::identity::card::{Card, SignedCard};
 use config::identity::host_certificate::host_of;
 use gridseal_client::address::{is_dial_out, on_loopback};
 use ledger::NodeId;
 
 use super::{MemberFiles, whole_lines};
+use crate::error::Error;
 
 /// Whether an address has a DNS name that is meant for other hosts.
 pub fn has_dns_name(address: &str) -> bool {
@@ -43,7 +43,7 @@ impl MemberFiles {
     /// Makes the party's own node listen on the loopback interface if it only dials out. In a new cluster
     /// file, makes it listen on all addresses if its card has a certificate for a DNS name. Returns a notice
     /// for the user if it has changed something.
-    pub fn bind_own_node(&mut self, id: NodeId, own: &SignedCard) -> Result<Option<String>, Failure> {
+    pub fn bind_own_node(&mut self, id: NodeId, own: &SignedCard) -> Result<Option<String>, Error> {
         if is_dial_out(&own.card.api) {
             return self.bind_to_loopback(id);
         }
@@ -55,12 +55,7 @@ impl MemberFiles {
 
     /// [`MemberFiles::put`] for the party's own node. If that begins or ceases to only dial out, it listens
     /// as a new node would.
-    pub fn put_own(
-        &mut self,
-        id: NodeId,
-        own: &SignedCard,
-        options: &str,
-    ) -> Result<Option<String>, Failure> {
+    pub fn put_own(&mut self, id: NodeId, own: &SignedCard, options: &str) -> Result<Option<String>, Error> {
         let dialled_out = self.cluster()?.node(id).is_some_and(|old| is_dial_out(&old.api));
         self.put(id, own, options)?;
 
@@ -74,7 +69,7 @@ impl MemberFiles {
     }
 
     /// Does nothing unless the node's section only dials out and doesn't say where it listens.
-    fn bind_to_loopback(&mut self, id: NodeId) -> Result<Option<String>, Failure> {
+    fn bind_to_loopback(&mut self, id: NodeId) -> Result<Option<String>, Error> {
         let cluster = self.cluster()?;
         let Some(node) = cluster.node(id).filter(|node| is_dial_out(&node.api)) else {
             return Ok(None);
@@ -99,7 +94,7 @@ impl MemberFiles {
         )))
     }
 
-    fn bind_to_all(&mut self, id: NodeId, own: &SignedCard) -> Result<Option<String>, Failure> {
+    fn bind_to_all(&mut self, id: NodeId, own: &SignedCard) -> Result<Option<String>, Error> {
         if own.certificate.is_none() || !has_dns_name(&own.card.api) {
             return Ok(None);
         }
@@ -118,13 +113,13 @@ impl MemberFiles {
     }
 
     /// The lines of an option in a node's section.
-    fn option_lines(&self, id: NodeId, key: &str) -> Result<Option<Range<usize>>, Failure> {
+    fn option_lines(&self, id: NodeId, key: &str) -> Result<Option<Range<usize>>, Error> {
         let layout = self.layout()?;
         let value = layout.node(id).and_then(|table| table.get_ref().get(key));
         Ok(value.map(|value| whole_lines(&self.text, value.span())))
     }
 
-    fn insert_below_peer(&mut self, id: NodeId, lines: &str) -> Result<(), Failure> {
+    fn insert_below_peer(&mut self, id: NodeId, lines: &str) -> Result<(), Error> {
         self.append("");
         if let Some(peer) = self.option_lines(id, "peer")? {
             self.text.insert_str(peer.end, lines);
@@ -135,7 +130,7 @@ impl MemberFiles {
     /// Gives the lines of [`MemberFiles::bind_own_node`] the ports of a new card, unless the operator has
     /// changed them. If the node begins or ceases to only dial out, no earlier listener suits it, so they are
     /// deleted.
-    pub(super) fn follow_card(&mut self, id: NodeId, card: &Card) -> Result<(), Failure> {
+    pub(super) fn follow_card(&mut self, id: NodeId, card: &Card) -> Result<(), Error> {
         let cluster = self.cluster()?;
         let Some(old) = cluster.node(id) else {
             return Ok(());
@@ -160,7 +155,7 @@ impl MemberFiles {
         Ok(())
     }
 
-    fn delete_listeners(&mut self, id: NodeId) -> Result<(), Failure> {
+    fn delete_listeners(&mut self, id: NodeId) -> Result<(), Error> {
         for key in ["bind_api", "bind_peer"] {
             if let Some(lines) = self.option_lines(id, key)? {
                 self.text.replace_range(lines, "");

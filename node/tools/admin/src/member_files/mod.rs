@@ -11,7 +11,6 @@ use std::io::{self, Write as _};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use causes::{Failure, at};
 use config::identity::card::SignedCard;
 use config::identity::host_certificate::HostCertificate;
 use config::{Cluster, Tls};
@@ -21,6 +20,7 @@ use serde::Deserialize;
 use toml::{Spanned, Value};
 
 use crate::drafts;
+use crate::error::{Error, at};
 
 pub use self::listening::{all_addresses, has_dns_name};
 pub use self::operator::{https_api, is_for};
@@ -89,7 +89,7 @@ impl MemberFiles {
     }
 
     /// Reads the cluster file at this path.
-    pub fn read(path: &Path) -> Result<Self, Failure> {
+    pub fn read(path: &Path) -> Result<Self, Error> {
         Ok(Self::new(
             path,
             gridseal_table::toml_file::read(path).map_err(at(path))?,
@@ -97,13 +97,13 @@ impl MemberFiles {
     }
 
     /// Parses the cluster file as it is now.
-    pub fn cluster(&self) -> Result<Cluster, Failure> {
+    pub fn cluster(&self) -> Result<Cluster, Error> {
         Ok(Cluster::parse(&self.path.display().to_string(), &self.text)?)
     }
 
     /// Gives node `id` the addresses and the certificate of a card, and records the card as accepted. A new
     /// section also gets the lines `options`.
-    pub fn put(&mut self, id: NodeId, signed: &SignedCard, options: &str) -> Result<(), Failure> {
+    pub fn put(&mut self, id: NodeId, signed: &SignedCard, options: &str) -> Result<(), Error> {
         let card = &signed.card;
         if self.layout()?.node(id).is_none() {
             self.append(&(card.section(id) + options));
@@ -118,7 +118,7 @@ impl MemberFiles {
     }
 
     /// Changes an option of a node, if its section has that option.
-    fn set_option(&mut self, id: NodeId, key: &str, value: &str) -> Result<(), Failure> {
+    fn set_option(&mut self, id: NodeId, key: &str, value: &str) -> Result<(), Error> {
         let layout = self.layout()?;
         if let Some(old) = layout.node(id).and_then(|table| table.get_ref().get(key)) {
             self.text
@@ -148,7 +148,7 @@ impl MemberFiles {
 
     /// Removes a node whose certificate came from a card, and returns whether there was one. Other nodes are
     /// the operator's to remove.
-    pub fn remove(&mut self, id: NodeId) -> Result<bool, Failure> {
+    pub fn remove(&mut self, id: NodeId) -> Result<bool, Error> {
         self.set_certificate(id, None)?;
         if self.bundle.is_none() {
             return Ok(false);
@@ -177,7 +177,7 @@ impl MemberFiles {
 
     /// Adds the certificates of a PEM file to the bundle, without any private key that it holds. Those of
     /// cards are left out, because they must not outlast their nodes.
-    pub fn trust(&mut self, pem_file: &str) -> Result<(), Failure> {
+    pub fn trust(&mut self, pem_file: &str) -> Result<(), Error> {
         for (above, pem) in certificate_blocks(pem_file) {
             if !is_node_label(above) && !self.read_bundle()?.1.contains(pem) {
                 self.edit_bundle(None, &format!("{CA_LABEL}{pem}\n"))?;
@@ -187,7 +187,7 @@ impl MemberFiles {
     }
 
     /// Replaces or drops the certificate that follows the line `# node ID` in the bundle.
-    fn set_certificate(&mut self, id: NodeId, pem: Option<&str>) -> Result<(), Failure> {
+    fn set_certificate(&mut self, id: NodeId, pem: Option<&str>) -> Result<(), Error> {
         let (_, bundle) = self.read_bundle()?;
         let label = format!("# node {id}\n");
         let old = format!("\n{bundle}").find(&format!("\n{label}"));
@@ -199,7 +199,7 @@ impl MemberFiles {
     }
 
     /// The bundle's path and text, with the changes so far.
-    fn read_bundle(&self) -> Result<(PathBuf, String), Failure> {
+    fn read_bundle(&self) -> Result<(PathBuf, String), Error> {
         let layout = self.layout()?;
         let named = layout.ca().and_then(|ca| ca.get_ref().as_str());
         let path = self.path.with_file_name(named.unwrap_or(BUNDLE));
@@ -212,24 +212,22 @@ impl MemberFiles {
     }
 
     /// Puts an entry in the place of `old`, or else at the end, and keeps `tls.ca` in step.
-    fn edit_bundle(&mut self, old: Option<Range<usize>>, entry: &str) -> Result<(), Failure> {
+    fn edit_bundle(&mut self, old: Option<Range<usize>>, entry: &str) -> Result<(), Error> {
         let layout = self.layout()?;
         let (path, mut bundle) = self.read_bundle()?;
         let named = layout.ca().and_then(|ca| ca.get_ref().as_str());
         if named.is_some_and(|name| Path::new(name).is_absolute()) {
-            return Err(at(&self.path)(format!(
-                "tls.ca names {}, which other programs may use; name a copy beside the cluster file instead, and try again",
-                path.display()
-            )));
+            return Err(Error::SharedBundle {
+                path: self.path.clone(),
+                bundle: path,
+            });
         }
         // A bundle that an earlier attempt left behind is replaced.
         let is_ours = |found: &[u8]| {
             found.is_empty() || found.starts_with(b"# node ") || found.starts_with(CA_LABEL.as_bytes())
         };
         if named.is_none() && fs::read(&path).is_ok_and(|found| !is_ours(&found)) {
-            return Err(at(&path)(
-                "exists; move it away, or name it as tls.ca in the cluster file",
-            ));
+            return Err(Error::ForeignBundle { path });
         }
         if !bundle.is_empty() && !bundle.ends_with('\n') {
             bundle.push('\n');
@@ -257,7 +255,7 @@ impl MemberFiles {
     }
 
     /// Stores both files.
-    pub fn write(&self) -> Result<(), Failure> {
+    pub fn write(&self) -> Result<(), Error> {
         let mut files = Vec::from_iter(self.bundle.iter().map(|(path, text)| (path, text)));
         files.insert(
             if self.shrinks { 0 } else { files.len() },
@@ -276,12 +274,10 @@ impl MemberFiles {
         self.text.push_str(lines);
     }
 
-    fn layout(&self) -> Result<Layout, Failure> {
-        toml::from_str(&self.text).map_err(|error: toml::de::Error| {
-            at(&self.path)(format!(
-                "can't be updated ({}); write each node as a [[node]] section, and [tls] as a section too",
-                error.message().trim()
-            ))
+    fn layout(&self) -> Result<Layout, Error> {
+        toml::from_str(&self.text).map_err(|error: toml::de::Error| Error::UneditableLayout {
+            path: self.path.clone(),
+            why: Some(error.message().trim().to_owned()),
         })
     }
 }
@@ -375,8 +371,8 @@ mod tests {
     /// Applies a change to the files in a directory, and returns their texts.
     fn change(
         file: &Path,
-        edit: impl FnOnce(&mut MemberFiles) -> Result<(), Failure>,
-    ) -> Result<[String; 2], Failure> {
+        edit: impl FnOnce(&mut MemberFiles) -> Result<(), Error>,
+    ) -> Result<[String; 2], Error> {
         let mut files = MemberFiles::read(file)?;
         edit(&mut files)?;
         files.write()?;

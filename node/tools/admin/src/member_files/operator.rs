@@ -1,6 +1,5 @@
 //! The changes of `gridseal keys certificates` to the files of a cluster that one operator founded.
 
-use causes::{Failure, at};
 use config::identity::host_certificate::HostCertificate;
 use config::{Member, Tls};
 use gridseal_client::address::split_scheme;
@@ -8,6 +7,7 @@ use ledger::{NodeId, Timestamp};
 use toml::Value;
 
 use super::{EARLIER, MemberFiles, certificate_blocks, host_certificate, is_node_label, whole_lines};
+use crate::error::Error;
 
 /// The `https://` form of a node's API address.
 pub fn https_api(node: &Member) -> String {
@@ -26,12 +26,12 @@ fn earlier_entry(id: NodeId, certificate: &HostCertificate) -> String {
 
 impl MemberFiles {
     /// The settings for encryption, with the changes so far and with paths as the file has them.
-    pub fn tls(&self) -> Result<Tls, Failure> {
+    pub fn tls(&self) -> Result<Tls, Error> {
         Ok(Tls::parse(&self.path.display().to_string(), &self.text)?)
     }
 
     /// The path of the bundle.
-    pub fn bundle_path(&self) -> Result<std::path::PathBuf, Failure> {
+    pub fn bundle_path(&self) -> Result<std::path::PathBuf, Error> {
         Ok(self.read_bundle()?.0)
     }
 
@@ -41,7 +41,7 @@ impl MemberFiles {
     }
 
     /// Whether the bundle has a certificate that was generated for any node.
-    pub fn has_node_certificates(&self) -> Result<bool, Failure> {
+    pub fn has_node_certificates(&self) -> Result<bool, Error> {
         let (_, bundle) = self.read_bundle()?;
         Ok(certificate_blocks(&bundle).any(|(label, _)| is_node_label(label)))
     }
@@ -61,7 +61,7 @@ impl MemberFiles {
         node: &Member,
         certificate: &HostCertificate,
         now: Timestamp,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         self.set_option(node.id, "api", &https_api(node))?;
         let previous = self.trusted_certificate(node.id);
         if previous.as_ref() == Some(certificate) {
@@ -79,7 +79,7 @@ impl MemberFiles {
     }
 
     /// Drops the certificates of nodes that have left or moved, and earlier ones that have expired.
-    pub fn drop_unused_certificates(&mut self, now: Timestamp) -> Result<(), Failure> {
+    pub fn drop_unused_certificates(&mut self, now: Timestamp) -> Result<(), Error> {
         if !self.has_node_certificates()? {
             return Ok(());
         }
@@ -109,7 +109,7 @@ impl MemberFiles {
         Ok(())
     }
 
-    fn drop_entry(&mut self, entry: &str) -> Result<(), Failure> {
+    fn drop_entry(&mut self, entry: &str) -> Result<(), Error> {
         let (_, bundle) = self.read_bundle()?;
         match bundle.find(entry) {
             Some(start) => self.edit_bundle(Some(start..start + entry.len()), ""),
@@ -118,7 +118,7 @@ impl MemberFiles {
     }
 
     /// Sets `tls.peers` to `preferred`.
-    pub fn prefer_peer_tls(&mut self) -> Result<(), Failure> {
+    pub fn prefer_peer_tls(&mut self) -> Result<(), Error> {
         const LINE: &str = "peers = \"preferred\"\n";
 
         self.append("");
@@ -138,11 +138,10 @@ impl MemberFiles {
     }
 
     /// Fails if the changes have missed their places, as in a file that has `[tls]` as an inline table.
-    pub fn check_changes(&self) -> Result<(), Failure> {
-        let unusable = |_| {
-            at(&self.path)(
-                "can't be updated; write each node as a [[node]] section, and [tls] as a section too",
-            )
+    pub fn check_changes(&self) -> Result<(), Error> {
+        let unusable = |_| Error::UneditableLayout {
+            path: self.path.clone(),
+            why: None,
         };
         self.cluster().map(drop).map_err(unusable)
     }

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use causes::{Failure, printed};
+use causes::{Command, Explain as _, Message, message};
 use config::identity::{self, key_x, parse_key_x};
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
@@ -12,13 +12,9 @@ use session::Session;
 use session::leader;
 use session::poll::Poll;
 use session::wait_notice::WaitNotice;
-use terminal::errln;
 
+use super::error::Error;
 use super::{PAUSE, RESPONSE, TIMEOUT};
-
-/// The message for a change that is slow or times out.
-const ORDERED: &str = "the change is committed, but not complete yet: a node becomes a voter once it is running and has caught up, and the voters \
-                       change when a majority of the new ones responds";
 
 /// How long the nodes may take to endorse new voters by themselves.
 const ENDORSEMENT: Duration = Duration::from_secs(5);
@@ -48,13 +44,14 @@ impl Membership {
 }
 
 /// Waits until Raft's membership reflects the change.
-pub async fn wait(client: &Session, id: u64, goal: Membership) -> Result<(), Failure> {
+pub async fn wait(session: &Session, id: u64, goal: Membership) -> Result<(), Error> {
     let poll = Poll::new(PAUSE, TIMEOUT);
-    let notice = WaitNotice::new(client.reporter());
+    let notice = WaitNotice::new(session.reporter());
+    let incomplete = Error::Incomplete { node: id };
     loop {
         // Until the change is committed, stopping a node may still stop the cluster. A node without a log
         // knows no members at all.
-        if let Ok(leader::View { status, .. }) = leader::best_view(client).await
+        if let Ok(leader::View { status, .. }) = leader::best_view(session).await
             && goal.reached(&status, id)
             && !status.changing
             && !status.voters.is_empty()
@@ -62,62 +59,57 @@ pub async fn wait(client: &Session, id: u64, goal: Membership) -> Result<(), Fai
             return Ok(());
         }
         if !poll.again().await {
-            return Err(Failure::unavailable(format!("node {id}: {ORDERED}")));
+            return Err(incomplete);
         }
-        notice.on(format!("node {id}: {ORDERED}"));
+        notice.on(incomplete.message());
     }
 }
 
 /// The key that a member has in the ledger.
-pub async fn registered_key(client: &Session, id: u64) -> Result<ledger::PublicKey, Failure> {
-    let status = leader::wait(client).await?.status;
+pub async fn registered_key(session: &Session, id: u64) -> Result<ledger::PublicKey, Error> {
+    let status = leader::wait(session).await?.status;
     let x = status.member(id).map(|member| &member.key);
-    let x = x.ok_or_else(|| Failure::refused(ChangeRefusal::UnknownNode { node: id }.to_string()))?;
-    parse_key_x(x).map_err(Failure::broken)
+    let x = x.ok_or(Error::Refused(ChangeRefusal::UnknownNode { node: id }))?;
+    parse_key_x(x).map_err(|why| Error::MalformedKey { why })
 }
 
-/// Says so if too few of the previous voters are left to endorse the new ones.
-pub async fn warn_if_unendorsed(client: &Session) {
+/// Whether too few of the previous voters are left to endorse the new ones.
+pub async fn stays_unendorsed(session: &Session) -> bool {
     let poll = Poll::new(PAUSE, ENDORSEMENT);
     loop {
-        let Ok(view) = leader::best_view(client).await else {
-            return;
+        let Ok(view) = leader::best_view(session).await else {
+            return false;
         };
         let unlinked = tokio::time::timeout(
             RESPONSE,
-            client.fetch_from(view.position, &cluster::Unlinked::new()),
+            session.fetch_from(view.position, &cluster::Unlinked::new()),
         )
         .await;
         if !matches!(unlinked, Ok(Ok(unlinked)) if !unlinked.voters.is_empty()) {
-            return;
+            return false;
         }
         if !poll.again().await {
-            return errln!(
-                "warning: the new voters lack an endorsement, so new bills don't verify. If `{}` still says so, a \
-                 majority of the admins run: {}",
-                printed("status"),
-                printed("member endorse")
-            );
+            return true;
         }
     }
 }
 
 /// Advice for a new member of an upgraded cluster, whose genesis doesn't say that snapshots are certified.
-pub async fn certified_only(client: &Session, data: &Path, id: u64) -> Option<String> {
+pub async fn certified_only(session: &Session, data: &Path, id: u64) -> Option<String> {
     let is_older = identity::load_genesis(data).ok()?.rules() < Some(ledger::checkpoint::RULES);
-    (is_older && leader::best_view(client).await.ok()?.status.checkpoints.required).then(|| {
+    (is_older && leader::best_view(session).await.ok()?.status.checkpoints.required).then(|| {
         format!("Before starting it, create the empty file node-{id}/certified-only in its data directory, so that it refuses uncertified snapshots.")
     })
 }
 
 /// In a jointly founded cluster, names the admin key that a removed node's party still has. Only the genesis
 /// pairs nodes with admins, so a later key can only be a candidate.
-pub async fn remaining_admin(client: &Session, data: &Path, id: u64) -> Option<String> {
+pub async fn remaining_admin(session: &Session, data: &Path, id: u64) -> Option<Message> {
     let genesis = identity::load_genesis(data)
         .ok()
         .filter(|genesis| genesis.is_joint())?;
     // This request also lists the admins, and unlike `access.list` it needs no token.
-    let admins = match client.fetch(0, &cluster::Unlinked::new()).await {
+    let admins = match session.fetch(0, &cluster::Unlinked::new()).await {
         Ok(unlinked) => Vec::from_iter(unlinked.admins),
         Err(_) => genesis.admins.clone(),
     };
@@ -141,12 +133,9 @@ pub async fn remaining_admin(client: &Session, data: &Path, id: u64) -> Option<S
             "KEY".to_owned(),
         ),
     };
-    Some(format!(
-        "{found}. Its roles remain too. If the party is leaving, a majority of the admins run: {}",
-        ::causes::Command::new("call access.replaceKey")
-            .parameter("old", key)
-            .option("key", "data/admin.key")
-            .printed()
+    Some(message!(
+        "{found}. Its roles remain too. If the party is leaving, a majority of the admins run: {revoke}";
+        revoke = Command::new("call access.replaceKey").parameter("old", key).option("key", "data/admin.key")
     ))
 }
 

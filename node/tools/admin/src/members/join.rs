@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use causes::{Command, Failure, at, printed};
+use causes::{Explain as _, Message};
 use config::identity::card::{SignedCard, cluster_file_head};
 use config::identity::{self, key_x};
 use futures::future::join_all;
@@ -18,11 +18,13 @@ use gridseal_client::address::is_dial_out;
 use ledger::{Genesis, NodeId, PublicKey};
 use protocol::request::cluster;
 use protocol::response::node::status::{Status, TimingSettings};
+use reporter::Reporter;
 use serde_json::json;
 use session::Session;
 use session::leader;
-use terminal::errln;
 
+use super::error::Error;
+use crate::error::at;
 use crate::member_files::{self, MemberFiles};
 use crate::{cards, cluster_file, fixed_settings, local_nodes, reachability};
 
@@ -49,6 +51,17 @@ pub struct Joining<'a> {
     pub cluster_file: &'a Path,
     /// What it trusts besides the cards and that file.
     pub connector: &'a Connector,
+    /// Where waits and changes to its files are reported.
+    pub reporter: &'a Reporter,
+}
+
+/// A node that has just joined.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Joined {
+    /// Its id.
+    pub node: NodeId,
+    /// The voters that its cluster file lacks, because their cards weren't given.
+    pub voters_without_card: Vec<NodeId>,
 }
 
 /// What the party knows of the cluster without the cards.
@@ -56,27 +69,29 @@ struct Known {
     /// Cards without a certificate rely on the CA that this trusts.
     connector: Connector,
     has_production_file: bool,
+    reporter: Reporter,
 }
 
 impl Joining<'_> {
-    /// Does nothing if the node has joined before. Nothing is written until all checks
+    /// `None` if the node has joined before. Nothing is written until all checks
     /// have passed.
-    pub async fn run(&self) -> Result<(), Failure> {
+    pub async fn run(&self) -> Result<Option<Joined>, Error> {
         let data = self.data;
         let fingerprint = self.fingerprint()?;
         if identity::genesis_path(data).exists() {
             if identity::load_genesis(data)?.cluster().0 != fingerprint {
-                return Err(at(&identity::genesis_path(data))(
-                    "exists and has another fingerprint; check --fingerprint and --data",
-                ));
+                return Err(Error::OtherGenesis {
+                    path: identity::genesis_path(data),
+                });
             }
             // A party may also have built the genesis as a customer, before it got a node.
             if !local_nodes::ids(data).is_empty() {
-                return Ok(());
+                return Ok(None);
             }
         }
-        let key_path = cards::node_key(data)
-            .ok_or_else(|| at(data)(format!("has no node's key; first run `{}`", printed("keys card"))))?;
+        let key_path = cards::node_key(data).ok_or_else(|| Error::NoNodeKey {
+            data: data.to_owned(),
+        })?;
         let (own, others) = self.read_cards(data, identity::public(&identity::read_key(&key_path)?))?;
         let known = self.known()?;
         let reachable = reachable(&others)?;
@@ -87,14 +102,12 @@ impl Joining<'_> {
             members = identify(status, &own, &others)?;
         }
         let Some(status) = statuses.first() else {
-            return Err(Failure::unavailable(
-                "the cluster is electing a leader; try again".to_owned(),
-            ));
+            return Err(Error::Electing);
         };
         if identity::load_lineage(data, &genesis)?.number() != status.generation.number {
-            return Err(at(&identity::generation_path(data))(
-                "the cluster has been recovered, so copy this file from a member, and try again",
-            ));
+            return Err(Error::Recovered {
+                generation_file: identity::generation_path(data),
+            });
         }
         let id = members
             .iter()
@@ -107,8 +120,8 @@ impl Joining<'_> {
         let listening = files.bind_own_node(id, &own.1)?;
 
         files.write()?;
-        if let Some(notice) = listening {
-            errln!("{notice}");
+        for line in listening.iter().flat_map(|notice| notice.lines()) {
+            self.reporter.note(line);
         }
         if let Some(zone) = statuses.iter().find_map(|status| status.time_zone.as_deref()) {
             identity::write_time_zone(data, zone)?;
@@ -125,24 +138,21 @@ impl Joining<'_> {
         }
         // This comes last, because it marks the node as one that has joined.
         cards::number_key(data, &key_path, id)?;
-        for voter in status.voters.iter().filter(|voter| !members.contains_key(voter)) {
-            errln!(
-                "warning: you gave no card of node {voter}, so your commands won't contact it. Add it with: {}",
-                Command::new("member add CARD").option("id", voter).printed()
-            );
-        }
-        errln!(
-            "This is node {id}. It votes once it has caught up, if the admins have promoted it. From now on, `{}` starts it.",
-            printed("node")
-        );
-        Ok(())
+
+        let mut voters_without_card = status.voters.clone();
+        voters_without_card.retain(|voter| !members.contains_key(voter));
+        Ok(Some(Joined {
+            node: id,
+            voters_without_card,
+        }))
     }
 
-    fn known(&self) -> Result<Known, Failure> {
+    fn known(&self) -> Result<Known, Error> {
         if !self.cluster_file.exists() {
             return Ok(Known {
                 connector: self.connector.clone(),
                 has_production_file: false,
+                reporter: self.reporter.clone(),
             });
         }
 
@@ -150,24 +160,20 @@ impl Joining<'_> {
         Ok(Known {
             connector: found.connector,
             has_production_file: !found.cluster.development,
+            reporter: self.reporter.clone(),
         })
     }
 
-    fn fingerprint(&self) -> Result<[u8; 32], Failure> {
+    fn fingerprint(&self) -> Result<[u8; 32], Error> {
         let digits: String = self.fingerprint.concat().split_whitespace().collect();
         let bytes = hex::decode(&digits).ok().and_then(|bytes| bytes.try_into().ok());
-        bytes.ok_or_else(|| {
-            Failure::usage(format!(
-                "--fingerprint: expected 64 hexadecimal digits, as `{}` prints them, found {digits:?}",
-                printed("keys show")
-            ))
-        })
+        bytes.ok_or(Error::MalformedFingerprint { found: digits })
     }
 
     /// This node's card, which may be among those given, and the others.
-    fn read_cards(&self, data: &Path, key: PublicKey) -> Result<(CardFile, Vec<CardFile>), Failure> {
+    fn read_cards(&self, data: &Path, key: PublicKey) -> Result<(CardFile, Vec<CardFile>), Error> {
         let read = |path: &PathBuf| Ok((path.clone(), cards::read(path)?));
-        let all: Vec<CardFile> = self.cards.iter().map(read).collect::<Result<_, Failure>>()?;
+        let all: Vec<CardFile> = self.cards.iter().map(read).collect::<Result<_, Error>>()?;
         let is_own = |(_, signed): &CardFile| signed.card.node_key == key;
         let (mut own, others): (Vec<_>, Vec<_>) = all.into_iter().partition(is_own);
         let copy = cards::own_card_path(data);
@@ -175,32 +181,28 @@ impl Joining<'_> {
             own.extend(Some(read(&copy)?).filter(is_own));
         }
         match own.pop() {
-            Some(_) if others.is_empty() => {
-                Err(Failure::usage("--join needs the other members' cards".to_owned()))
-            }
+            Some(_) if others.is_empty() => Err(Error::NoOtherCards),
             Some(own) => {
                 cards::check_own_certificate(data, &own.1)?;
                 Ok((own, others))
             }
-            None => Err(Failure::usage("--join: include your own card".to_owned())),
+            None => Err(Error::NoOwnCard),
         }
     }
 }
 
 /// The cards whose nodes can be asked.
-fn reachable(cards: &[CardFile]) -> Result<Vec<&SignedCard>, Failure> {
+fn reachable(cards: &[CardFile]) -> Result<Vec<&SignedCard>, Error> {
     let signed = cards.iter().map(|(_, signed)| signed);
     let reachable = Vec::from_iter(signed.filter(|signed| !is_dial_out(&signed.card.api)));
     if reachable.is_empty() {
-        return Err(Failure::usage(
-            "--join: the nodes of these cards only dial out; include the card of a node that accepts connections".to_owned(),
-        ));
+        return Err(Error::NoReachableCard);
     }
     Ok(reachable)
 }
 
-/// A client of these cards' nodes, which trusts no other card's certificate.
-async fn connect(known: &Known, cards: &[&SignedCard]) -> Result<Session, Failure> {
+/// A session with these cards' nodes, which trusts no other card's certificate.
+async fn connect(known: &Known, cards: &[&SignedCard]) -> Result<Session, Error> {
     let certificates = cards
         .iter()
         .filter_map(|signed| Some(signed.certificate.as_ref()?.der().clone()));
@@ -209,15 +211,12 @@ async fn connect(known: &Known, cards: &[&SignedCard]) -> Result<Session, Failur
         .with_certificates(Path::new(TRUST_SOURCE), certificates.collect());
     let nodes = reachability::Nodes {
         addresses: Vec::from_iter(cards.iter().map(|signed| signed.card.api.clone())),
-        connector: connector.map_err(Failure::usage)?,
+        connector: connector.map_err(|why| Error::UnusableCertificates { why })?,
         has_production_file: known.has_production_file,
     };
 
     reachability::check_listening(&nodes).await?;
-    Ok(Session::new(
-        nodes.client(TIMEOUT),
-        terminal::events::printer(causes::Command::printed),
-    ))
+    Ok(Session::new(nodes.client(TIMEOUT), known.reporter.clone()))
 }
 
 /// The genesis with this fingerprint, from any node that has it.
@@ -225,68 +224,50 @@ async fn fetch_genesis(
     known: &Known,
     cards: &[&SignedCard],
     fingerprint: [u8; 32],
-) -> Result<Genesis, Failure> {
-    let client = connect(known, cards).await?;
+) -> Result<Genesis, Error> {
+    let session = connect(known, cards).await?;
     let mut differs = false;
-    let mut errors = Vec::new();
-    for response in client.fetch_local_all(&cluster::Genesis::new()).await? {
-        let parse = |genesis| identity::parse_genesis(&json!(genesis).to_string());
-        match response.map_err(|error| error.to_string()).and_then(parse) {
+    let mut reasons = Vec::new();
+    for response in session.fetch_local_all(&cluster::Genesis::new()).await? {
+        let parse = |genesis| identity::parse_genesis(&json!(genesis).to_string()).map_err(Message::from);
+        match response.map_err(|error| error.message()).and_then(parse) {
             Ok(genesis) if genesis.cluster().0 != fingerprint => differs = true,
             Ok(genesis) if genesis.is_joint() => return Ok(genesis),
             Ok(_) => {
-                return Err(Failure::usage(
-                    "--join is only for a jointly founded cluster".to_owned(),
-                ));
+                return Err(Error::NotJoint);
             }
-            Err(why) => errors.push(why),
+            Err(why) => reasons.push(why),
         }
     }
-    // The nodes' own fingerprint isn't shown, because copying it from here would defeat the check.
     Err(if differs {
-        Failure::refused(
-            "the nodes of these cards belong to a cluster with another fingerprint; check --fingerprint and the cards with a member".to_owned(),
-        )
+        Error::OtherFingerprint
     } else {
-        Failure::unavailable(format!(
-            "no node sent its genesis: {}",
-            formatting::printable(&errors.join("; "))
-        ))
+        Error::NoGenesisSent { reasons }
     })
 }
 
 /// The up-to-date statuses of the nodes whose cards are signed with a founder's key.
-async fn ask_founders(
-    known: &Known,
-    cards: &[&SignedCard],
-    genesis: &Genesis,
-) -> Result<Vec<Status>, Failure> {
+async fn ask_founders(known: &Known, cards: &[&SignedCard], genesis: &Genesis) -> Result<Vec<Status>, Error> {
     let is_founders = |signed: &&SignedCard| {
         genesis.admins.contains(&signed.card.admin_key)
             || genesis.nodes.iter().any(|(_, key)| *key == signed.card.node_key)
     };
     let founders = Vec::from_iter(cards.iter().copied().filter(is_founders));
     if founders.is_empty() {
-        return Err(Failure::refused(
-            "none of these cards is signed with a key of the genesis, so the fingerprint doesn't vouch for them; include a founder's card \
-             whose node accepts connections"
-                .to_owned(),
-        ));
+        return Err(Error::NoFoundersCard);
     }
-    let client = connect(known, &founders).await?;
-    leader::wait_within(&client, TIMEOUT).await?;
-    let views = Vec::from_iter(leader::views(&client).await?.into_iter().flatten());
+    let session = connect(known, &founders).await?;
+    leader::wait_within(&session, TIMEOUT).await?;
+    let views = Vec::from_iter(leader::views(&session).await?.into_iter().flatten());
     let confirmed = join_all(
         views
             .iter()
-            .map(|view| leader::confirm(&client, view.position, &view.status)),
+            .map(|view| leader::confirm(&session, view.position, &view.status)),
     )
     .await;
     let statuses = Vec::from_iter(confirmed.into_iter().flatten().map(|view| view.status));
     if statuses.is_empty() {
-        Err(Failure::unavailable(
-            "no founder's node among these cards has a leader; check that its node runs and is still a member, and try again".to_owned(),
-        ))
+        Err(Error::NoFounderIsLed)
     } else {
         Ok(statuses)
     }
@@ -297,41 +278,33 @@ fn identify<'a>(
     status: &Status,
     own: &'a CardFile,
     others: &'a [CardFile],
-) -> Result<BTreeMap<NodeId, &'a SignedCard>, Failure> {
+) -> Result<BTreeMap<NodeId, &'a SignedCard>, Error> {
     let mut members = BTreeMap::new();
     for (path, signed) in others.iter().chain([own]) {
         let card = &signed.card;
         let key = key_x(&signed.card.node_key);
-        let refuse = |why: &str| Failure::refused(format!("{}: {why}", path.display()));
         let Some(member) = status.members.iter().find(|member| member.key == key) else {
             if *signed == own.1 {
-                return Err(refuse(&format!(
-                    "your node is not a member. A majority of the admins must first run `{}` with this card. A node that \
-                     was removed needs a new card from a new directory",
-                    printed("member add")
-                )));
+                return Err(Error::NotAMember { card: path.clone() });
             }
-            return Err(refuse(
-                "its node key is not registered, so the node was removed, has a new key, or never joined. Leave the card out, or get \
-                     its party's current one",
-            ));
+            return Err(Error::UnregisteredCard { card: path.clone() });
         };
         if let Some(peer) = member.peer.as_ref().filter(|peer| **peer != card.peer) {
-            return Err(refuse(&format!(
-                "node {} is registered at {}, and not at the card's {}; use its current card",
-                member.node,
-                formatting::printable(peer),
-                formatting::printable(&card.peer)
-            )));
+            return Err(Error::MovedNode {
+                card: path.clone(),
+                node: member.node,
+                registered: peer.clone(),
+                on_card: card.peer.clone(),
+            });
         }
         if members
             .insert(member.node, signed)
             .is_some_and(|other| other != signed)
         {
-            return Err(refuse(&format!(
-                "there is another card of node {}; give only the current one",
-                member.node
-            )));
+            return Err(Error::TwoCards {
+                card: path.clone(),
+                node: member.node,
+            });
         }
     }
     Ok(members)
@@ -342,7 +315,7 @@ fn files(
     genesis: &Genesis,
     status: &Status,
     members: &BTreeMap<NodeId, &SignedCard>,
-) -> Result<MemberFiles, Failure> {
+) -> Result<MemberFiles, Error> {
     let mut files = if path.exists() {
         MemberFiles::read(path)?
     } else {
@@ -350,9 +323,10 @@ fn files(
     };
     for (id, signed) in members {
         if path.exists() && files.has_newer_card(*id, signed)? {
-            return Err(at(path)(format!(
-                "has a newer card of node {id} than the one given; use its party's current card"
-            )));
+            return Err(Error::OlderCard {
+                cluster_file: path.to_owned(),
+                node: *id,
+            });
         }
         let founder = genesis.nodes.iter().find(|(founder, _)| founder == id);
         let mut options = String::new();
@@ -371,9 +345,9 @@ fn files(
         .iter()
         .any(|node| status.member(node.id).is_none() && !status.former_members.contains(&node.id));
     if has_stranger || fixed_settings::contradiction(&cluster, genesis).is_some() {
-        return Err(at(path)(
-            "exists and describes another cluster; move it away, or name a new file with --cluster",
-        ));
+        return Err(Error::OtherClusterFile {
+            path: path.to_owned(),
+        });
     }
     let own = TimingSettings {
         heartbeat_ms: cluster.timing.heartbeat_ms,

@@ -3,10 +3,13 @@
 pub mod admission;
 pub mod change;
 pub mod endorsement;
+mod error;
 pub mod join;
 pub mod orders;
 
 use std::time::Duration;
+
+pub use self::error::Error;
 
 /// How long a change may take.
 pub const TIMEOUT: Duration = Duration::from_secs(60);

@@ -4,20 +4,22 @@ pub mod wording;
 
 use std::path::Path;
 
-use ::causes::{Failure, Report};
+use causes::Report;
 use config::identity::host_certificate::generated_files;
 use config::{Cluster, Member, PeerTlsMode, Tls};
 use gridseal_client::Connector;
 use gridseal_client::address::is_loopback;
 
+use crate::error::Error;
+
 /// Stops a command with a key or a token unless it can call at least one of these nodes.
-pub fn check_token(nodes: &[String], connector: &Connector) -> Result<(), Failure> {
+pub fn check_token(nodes: &[String], connector: &Connector) -> Result<(), Error> {
     if nodes.is_empty() || nodes.iter().any(|node| connector.may_send_token(node)) {
         return Ok(());
     }
 
-    let reports = Vec::from_iter(nodes.iter().map(|node| wording::token(node)));
-    Err(Failure::stopped("nothing was sent", &reports))
+    let open = Vec::from_iter(nodes.iter().map(|node| wording::token(node)));
+    Err(Error::TokenInPlainText { open })
 }
 
 /// The open cause if the nodes connect in this mode.
@@ -39,7 +41,7 @@ pub fn of_api(cluster: &Cluster, node: &Member, data: &Path) -> Option<Report> {
 }
 
 /// The open causes of a cluster whose nodes all run from `data`. `file` is `None` for the built-in one.
-pub fn of_all_nodes(cluster: &Cluster, file: Option<&Path>, data: &Path) -> Result<Vec<Report>, Failure> {
+pub fn of_all_nodes(cluster: &Cluster, file: Option<&Path>, data: &Path) -> Result<Vec<Report>, Error> {
     let tls = file.map_or(Ok(Tls::default()), Tls::read)?;
     let mut open = Vec::from_iter(tls.peers.and_then(|mode| of_peers(cluster, mode)));
 

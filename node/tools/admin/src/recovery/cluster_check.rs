@@ -6,19 +6,18 @@
 
 use std::path::{Path, PathBuf};
 
-use causes::{Failure, at};
 use config::{Cluster, Tls, identity};
-use formatting::shell_word as quoted;
 use ledger::log::voters::Members;
 use ledger::{Genesis, NodeId};
 
+use super::error::Error;
 use crate::{disk_source, fixed_settings};
 
 const NO_FILE: &str = "The backup has no cluster file, so the built-in one is used. If the nodes had other addresses than those \
     below, name their file with --cluster.";
 
 /// Fails if the cluster file was copied out of a backup without the certificates that it names.
-pub fn has_certificates(file: PathBuf, from: &Path) -> Result<(), Failure> {
+pub fn has_certificates(file: PathBuf, from: &Path) -> Result<(), Error> {
     let bundle_of = |file: PathBuf| Tls::read(&file).ok()?.ca;
 
     if let Some(needed) = bundle_of(file)
@@ -26,17 +25,13 @@ pub fn has_certificates(file: PathBuf, from: &Path) -> Result<(), Failure> {
         && !needed.exists()
         && saved.exists()
     {
-        return Err(at(&needed)(format!(
-            "no such file, but the cluster file names it as tls.ca. Run `cp {} {}`, and repeat this command",
-            quoted(&saved.display().to_string()),
-            quoted(&needed.display().to_string())
-        )));
+        return Err(Error::MissingBundle { needed, saved });
     }
     Ok(())
 }
 
 /// The checks that need no ledger. Returns a warning for the plan.
-pub fn against_files(cluster: &Cluster, from: &Path, genesis: &Genesis) -> Result<Option<String>, Failure> {
+pub fn against_files(cluster: &Cluster, from: &Path, genesis: &Genesis) -> Result<Option<String>, Error> {
     let saved = saved_file(from).map(|path| Cluster::read(&path));
     if !cluster.is_shipped() {
         let other = saved
@@ -64,7 +59,7 @@ pub fn against_members(
     from: &Path,
     members: &Members,
     has_chosen_voters: bool,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     if !cluster.is_shipped() {
         return Ok(());
     }
@@ -101,19 +96,12 @@ fn moved<'a>(cluster: &Cluster, mut peers: impl Iterator<Item = (NodeId, &'a str
     Some(format!("its node {node} is at {peer}"))
 }
 
-fn refusal(from: &Path, why: &str) -> Failure {
-    let remedy = match saved_file(from) {
-        Some(path) => format!(
-            "The backup has its own: run `cp {} cluster.toml`, correct any address that has changed, and repeat this command",
-            quoted(&path.display().to_string())
-        ),
-        None => "Name the cluster's own file with --cluster, or write cluster.toml again with all its nodes"
-            .to_owned(),
-    };
-    Failure::usage(format!(
-        "there is no cluster.toml here, and the built-in cluster file doesn't describe the cluster in {}: {why}. Nothing was changed. {remedy}",
-        from.display()
-    ))
+fn refusal(from: &Path, why: &str) -> Error {
+    Error::BuiltInFileDiffers {
+        from: from.to_owned(),
+        difference: why.to_owned(),
+        saved_file: saved_file(from),
+    }
 }
 
 #[cfg(test)]
@@ -149,7 +137,7 @@ mod tests {
             let checked = against_members(&Cluster::shipped(), from.path(), &members, has_chosen_voters);
             match refused {
                 Some(why) => assert!(checked.expect_err(why).to_string().says(why), "{why}"),
-                None => assert_eq!(checked, Ok(())),
+                None => checked.expect("the file fits"),
             }
         }
     }

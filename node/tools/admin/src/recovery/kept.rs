@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use causes::{Failure, at};
 use ledger::crypto::digest::digest;
 use ledger::log::generation::{Lineage, Recovery};
 use ledger::{Digest, Envelope, Genesis};
@@ -14,8 +13,10 @@ use serde::{Deserialize, Serialize};
 use server::cluster::history::History;
 use server::cluster::recovery::{Source, changes_members};
 
+use super::error::Error;
 use super::rights::Rights;
 use crate::disk_source;
+use crate::error::at;
 
 /// A recovery's source, including the unconfirmed requests that the new generation applies.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,8 +49,8 @@ pub(super) fn fingerprint(envelope: &Envelope) -> Digest {
 
 impl Kept {
     /// Describes the source that was loaded from `disk`.
-    pub async fn of(disk: &Path, source: &Source, genesis: &Genesis) -> Result<Kept, Failure> {
-        let (_, image) = disk_source::read(disk, genesis).await.map_err(at(disk))?;
+    pub async fn of(disk: &Path, source: &Source, genesis: &Genesis) -> Result<Kept, Error> {
+        let (_, image) = disk_source::read(disk, genesis).await?;
         let history = History::read(image, genesis).await.map_err(at(disk))?;
 
         let listed_after = history.snapshot_index();

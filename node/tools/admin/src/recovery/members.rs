@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use causes::{Command, Failure, printed};
 use config::{Cluster, identity};
 use ledger::log::generation::Member;
 use ledger::{Ledger, NodeId, PublicKey};
 
 use super::Options;
+use super::error::Error;
 use crate::dial_out::Unelectable;
 use crate::local_nodes::is_loopback;
 
@@ -55,15 +55,8 @@ impl PlannedVoter {
     }
 }
 
-/// Parses `ID=KEY`.
-pub fn parse_key(text: &str) -> Result<(NodeId, PublicKey), String> {
-    let expected = "expected a node's id and its public key, as in 2=KEY";
-    let (node, key) = text.split_once('=').ok_or(expected)?;
-    Ok((node.parse().map_err(|_| expected)?, identity::parse_key_x(key)?))
-}
-
 /// Returns the voters in ascending order.
-pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result<Vec<PlannedVoter>, Failure> {
+pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result<Vec<PlannedVoter>, Error> {
     let data = command.data;
     let listed = |node: &NodeId| cluster.node(*node).is_some();
     let nodes: BTreeSet<NodeId> = if command.nodes.is_empty() {
@@ -72,24 +65,23 @@ pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result
         command.nodes.iter().copied().collect()
     };
     if nodes.is_empty() {
-        let message = format!(
-            "{} lists none of the old voters; name the new ones with --nodes",
-            cluster.source
-        );
-        return Err(Failure::usage(message));
+        return Err(Error::NoOldVoters {
+            cluster_file: cluster.source.clone(),
+        });
     }
     if let Some((node, _)) = command.keys.iter().find(|(node, _)| !nodes.contains(node)) {
-        return Err(Failure::usage(format!(
-            "--key: node {node} is not among the voters {nodes:?}; add it with --nodes"
-        )));
+        return Err(Error::KeyOfNoVoter {
+            node: *node,
+            voters: nodes,
+        });
     }
     let mut members = Vec::new();
     for node in nodes {
         let Some(listed) = cluster.node(node) else {
-            return Err(Failure::usage(format!(
-                "--nodes: {} has no node {node}; add a [[node]] for it",
-                cluster.source
-            )));
+            return Err(Error::UnlistedVoter {
+                node,
+                cluster_file: cluster.source.clone(),
+            });
         };
         let file = identity::node_key_path(data, node);
         let given = command
@@ -108,10 +100,7 @@ pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result
             (None, Some(key)) => (Some(*key), KeyOrigin::Registered),
             (None, None) if command.id == Some(node) => (None, KeyOrigin::New),
             (None, None) => {
-                return Err(Failure::usage(format!(
-                    "node {node} has no key yet: run `{}` on its machine, and pass the result as --key {node}=KEY",
-                    Command::new("keys new").option("id", node).printed()
-                )));
+                return Err(Error::VoterWithoutKey { node });
             }
         };
         let is_anothers = |key| {
@@ -121,10 +110,7 @@ pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result
                 .any(|(other, theirs)| *other != node && *theirs == key)
         };
         if key.is_some_and(|key| ledger.revoked_keys().contains(&key) || is_anothers(key)) {
-            return Err(Failure::usage(format!(
-                "the key of node {node} was revoked or is another node's; make a new one with `{}`",
-                Command::new("keys renew").option("id", node).printed()
-            )));
+            return Err(Error::UnusableKey { node });
         }
         let peer = listed.peer.clone();
         members.push(PlannedVoter {
@@ -139,7 +125,7 @@ pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result
 
 /// The node that gets the ledger: the one that was asked for, else the source's own node, else the first
 /// whose key is here.
-pub fn first(asked: Option<NodeId>, source: NodeId, members: &[PlannedVoter]) -> Result<NodeId, Failure> {
+pub fn first(asked: Option<NodeId>, source: NodeId, members: &[PlannedVoter]) -> Result<NodeId, Error> {
     let is_member = |node: NodeId| members.iter().any(|member| member.node == node);
     let here = || {
         members
@@ -149,18 +135,11 @@ pub fn first(asked: Option<NodeId>, source: NodeId, members: &[PlannedVoter]) ->
     };
     match asked {
         Some(node) if is_member(node) => Ok(node),
-        Some(node) => Err(Failure::usage(format!(
-            "--id: node {node} is not among the voters; add it with --nodes"
-        ))),
+        Some(node) => Err(Error::FirstIsNoVoter { node }),
         None => here()
             .find(|node| *node == source)
             .or(here().next())
-            .ok_or_else(|| {
-                Failure::usage(
-                    "the data directory has no voter's node.key; name the node that gets the ledger with --id"
-                        .to_owned(),
-                )
-            }),
+            .ok_or(Error::NoVoterHere),
     }
 }
 
@@ -170,33 +149,16 @@ pub fn check_electable(
     cluster: &Cluster,
     first: NodeId,
     members: &[PlannedVoter],
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     let voters = Vec::from_iter(members.iter().map(|member| member.node));
     let Some(unelectable) = Unelectable::of(cluster, &voters, first) else {
         return Ok(());
     };
 
-    let here = match unelectable.server() {
-        Some(server) => format!(
-            "Repeat this command with --id {server}, which writes the ledger of node {server} here, and says what to copy to its host. \
-             That host needs no admin's key. If it has one, there is another way. "
-        ),
-        None => String::new(),
-    };
-    let source = match command.from {
-        Some(_) => "Take the directory of --from",
-        None => &format!(
-            "Run `{}` on the node that is furthest ahead, by the term and then the index of its last \
-             entry in `{}`. Copy DIR",
-            printed("backup DIR --allow-stale"),
-            printed("status")
-        ),
-    };
-    Err(Failure::refused(format!(
-        "node {first} only dials out, so it would reach no majority of the {} new voters, and the cluster would never elect a leader. \
-         Nothing was changed. {here}{source} to {}, and run `{recover}` there",
-        voters.len(),
-        unelectable.other_host(),
-        recover = printed("recover --from DIR")
-    )))
+    Err(Error::Unelectable {
+        node: first,
+        voter_count: voters.len(),
+        instead: unelectable,
+        has_named_source: command.from.is_some(),
+    })
 }

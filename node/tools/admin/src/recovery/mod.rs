@@ -1,6 +1,7 @@
 //! The steps of a recovery, which starts a new generation of the cluster.
 
 pub mod cluster_check;
+mod error;
 pub mod kept;
 pub mod losses;
 pub mod members;
@@ -14,6 +15,8 @@ pub mod swap;
 use std::path::Path;
 
 use ledger::{NodeId, PublicKey};
+
+pub use self::error::Error;
 
 /// What the admin has asked for.
 #[derive(Clone, Copy, Debug)]

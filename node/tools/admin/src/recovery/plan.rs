@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use causes::printed;
+use causes::{Command, Message, message};
 use ledger::log::generation::Lineage;
 use ledger::{Ledger, NodeId, Timestamp};
 use protocol::response::node::certificate::named;
@@ -13,14 +13,14 @@ use super::members::{KeyOrigin, PlannedVoter};
 use server::cluster::recovery::Source;
 
 /// The warning about what a recovery makes valid again.
-pub(super) fn revocations() -> String {
-    format!(
+pub(super) fn revocations() -> Message {
+    message!(
         "Keys and grants that were revoked after that entry become valid again, also those of admins. Before \
-         clients can reach the nodes, check `{}` and revoke them again. Offers and requests that were \
-         withdrawn after that entry return and can be approved, so check `{}` and `{}` too.",
-        printed("role list"),
-        printed("ppa list"),
-        printed("pending --signed")
+         clients can reach the nodes, check `{roles}` and revoke them again. Offers and requests that were \
+         withdrawn after that entry return and can be approved, so check `{ppas}` and `{pending}` too.";
+        roles = Command::new("role list"),
+        ppas = Command::new("ppa list"),
+        pending = Command::new("pending --signed")
     )
 }
 
@@ -30,39 +30,47 @@ pub fn describe(
     source: &Source,
     details: &Kept,
     members: &[PlannedVoter],
-    warnings: &[String],
-) -> String {
+    warnings: &[Message],
+) -> Message {
     let ledger = source.ledger();
     let cut = source.cut();
-    let mut lines = vec![
-        format!(
-            "Source: {}, generation {} of cluster {}.",
-            path.display(),
-            ledger.lineage().number(),
-            ledger.cluster()
-        ),
-        format!(
-            "\nKept: the log up to entry {cut}, at {} by the ledger's time.",
-            time(ledger.now())
-        ),
-    ];
-    lines.extend(kept(source).iter().map(|line| format!("  {line}")));
-    lines.push(format!(
-        "\nMay be lost: every value, contract and seal that the cluster accepted after entry {cut}.\n  \
-         Clients must send these again. Certificates of blocks after {cut} are abandoned.\n  {}",
-        revocations()
+    let mut text = Message::from(format!(
+        "Source: {}, generation {} of cluster {}.",
+        path.display(),
+        ledger.lineage().number(),
+        ledger.cluster()
     ));
-    if ledger.next_gate().is_some() {
-        lines.push(
-            "  The order books that were open at that entry become void: nobody trades in them.".to_owned(),
-        );
+
+    text += format!(
+        "\n\nKept: the log up to entry {cut}, at {} by the ledger's time.",
+        time(ledger.now())
+    );
+    for line in kept(source) {
+        text += format!("\n  {line}");
     }
-    lines.extend(warnings.iter().map(|line| format!("  {line}")));
-    lines.push("\nVoters of the new generation:".to_owned());
-    lines.extend(voters(ledger, members).iter().map(|line| format!("  {line}")));
-    lines.push(String::new());
-    lines.extend(details.rights.describe());
-    lines.join("\n")
+
+    text += message!(
+        "\n\nMay be lost: every value, contract and seal that the cluster accepted after entry {cut}.\n  \
+         Clients must send these again. Certificates of blocks after {cut} are abandoned.\n  {revocations}";
+        revocations = revocations()
+    );
+    if ledger.next_gate().is_some() {
+        text += "\n  The order books that were open at that entry become void: nobody trades in them.";
+    }
+    for warning in warnings {
+        text += message!("\n  {warning}"; warning = warning);
+    }
+
+    text += "\n\nVoters of the new generation:";
+    for line in voters(ledger, members) {
+        text += message!("\n  {line}"; line = line);
+    }
+
+    text += "\n";
+    for line in details.rights.describe() {
+        text += format!("\n{line}");
+    }
+    text
 }
 
 fn kept(source: &Source) -> Vec<String> {
@@ -97,7 +105,7 @@ fn kept(source: &Source) -> Vec<String> {
     lines
 }
 
-fn voters(ledger: &Ledger, members: &[PlannedVoter]) -> Vec<String> {
+fn voters(ledger: &Ledger, members: &[PlannedVoter]) -> Vec<Message> {
     let is_changed = |member: &PlannedVoter| {
         member.key.is_none() || member.key.as_ref() != ledger.node_keys().get(&member.node)
     };
@@ -109,9 +117,9 @@ fn voters(ledger: &Ledger, members: &[PlannedVoter]) -> Vec<String> {
             KeyOrigin::Registered => format!("its old key (if that is lost, pass --key {node}=KEY)"),
             _ => "its old key".to_owned(),
         };
-        format!("node {node} at {peer}, with {key}")
+        format!("node {node} at {peer}, with {key}").into()
     };
-    let mut lines: Vec<String> = members.iter().map(line).collect();
+    let mut lines: Vec<Message> = members.iter().map(line).collect();
     let stays = |node: &u64| members.iter().any(|member| member.node == *node);
     let removed: Vec<String> = ledger
         .node_keys()
@@ -120,15 +128,12 @@ fn voters(ledger: &Ledger, members: &[PlannedVoter]) -> Vec<String> {
         .map(u64::to_string)
         .collect();
     if !removed.is_empty() {
-        lines.push(format!(
-            "Removed, with their keys revoked: {}.",
-            removed.join(", ")
-        ));
+        lines.push(format!("Removed, with their keys revoked: {}.", removed.join(", ")).into());
     }
     if !removed.is_empty() || members.iter().any(is_changed) {
-        lines.push(format!(
-            "Verifiers need a new list of keys for new certificates: `{}`.",
-            printed("keys voters")
+        lines.push(message!(
+            "Verifiers need a new list of keys for new certificates: `{voters}`.";
+            voters = Command::new("keys voters")
         ));
     }
     lines
@@ -146,13 +151,13 @@ pub fn unasked_warning(voters: impl IntoIterator<Item = NodeId>, asked: &BTreeSe
 }
 
 /// A warning if the data directory's generation is not part of the source's history.
-pub fn sibling_warning(current: &Lineage, source: &Lineage) -> Option<String> {
+pub fn sibling_warning(current: &Lineage, source: &Lineage) -> Option<Message> {
     (!source.0.starts_with(&current.0)).then(|| {
-        format!(
+        message!(
             "The source is from before generation {}, which this data directory is in. All of that generation is lost, and \
-             `{}` reports its certificates and those of the new one as a contradiction.",
-            current.number(),
-            printed("verify")
+             `{verify}` reports its certificates and those of the new one as a contradiction.",
+            current.number();
+            verify = Command::new("verify")
         )
     })
 }

@@ -4,16 +4,18 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use causes::{Failure, at, printed};
 use config::identity;
 use ledger::log::generation::{Lineage, Recovery};
 use ledger::{Genesis, NodeId, PublicKey};
 use raft::FileDisk;
+use reporter::Reporter;
 use server::cluster::recovery::{Source, group_id, has_run};
 
 use super::Options;
+use super::error::Error;
 use super::request::Request;
 use super::swap::Swap;
+use crate::error::at;
 use crate::{disk_source, local_nodes};
 
 /// A recovery that `generation.json` records, and whose draft remains.
@@ -50,6 +52,7 @@ impl Interrupted {
         command: &Options<'_>,
         signed: Option<&Request>,
         genesis: &Genesis,
+        reporter: &Reporter,
     ) -> bool {
         if let Some(request) = signed {
             return request.recovery == self.recovery;
@@ -58,7 +61,9 @@ impl Interrupted {
             return false;
         }
         match command.from {
-            Some(from) if !is_being_replaced(from, command.data) => self.has_source(from, genesis).await,
+            Some(from) if !is_being_replaced(from, command.data) => {
+                self.has_source(from, genesis, reporter).await
+            }
             _ => true,
         }
     }
@@ -77,8 +82,8 @@ impl Interrupted {
             && command.id.is_none_or(|id| id == self.swap.node)
     }
 
-    async fn has_source(&self, from: &Path, genesis: &Genesis) -> bool {
-        let Ok((_, image)) = disk_source::open(from, genesis).await else {
+    async fn has_source(&self, from: &Path, genesis: &Genesis, reporter: &Reporter) -> bool {
+        let Ok((_, image)) = disk_source::open(from, genesis, reporter).await else {
             return false;
         };
         let Ok(source) = Source::load_knowing(image, genesis, self.lineage.clone()).await else {
@@ -120,7 +125,7 @@ pub async fn has_been_run(
     genesis: &Genesis,
     parent: Lineage,
     recovery: &Recovery,
-) -> Result<bool, Failure> {
+) -> Result<bool, Error> {
     let mut lineage = parent;
     lineage.0.push(recovery.link());
     let group = group_id(genesis, &lineage);
@@ -133,14 +138,4 @@ pub async fn has_been_run(
         }
     }
     Ok(false)
-}
-
-/// The refusal of a request that has been carried out.
-pub fn used_request(path: &Path) -> Failure {
-    Failure::refused(format!(
-        "{}: this request has been carried out already, and a request works only once; nothing was changed. To recover again, run \
-         `{recover}` without --signed, and have the admins sign the new request",
-        path.display(),
-        recover = printed("recover")
-    ))
 }

@@ -4,15 +4,17 @@
 use std::fs;
 use std::path::Path;
 
-use causes::{Accepted, Failure, at, printed};
+use causes::{Accepted, Message, message};
 use config::identity::{self, key_x};
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::log::generation::{Cosignatures, Lineage, Recovery};
 use ledger::{Genesis, Signature};
 use serde::{Deserialize, Serialize};
 
+use super::error::Error;
 use super::kept::Kept;
 use super::plan::revocations;
+use crate::error::at;
 
 const FORMAT: &str = "gridseal-recovery-v1";
 
@@ -57,15 +59,19 @@ impl Request {
     }
 
     /// Reads a request, and checks its cluster and its first admin's signature.
-    pub fn read(path: &Path, genesis: &Genesis) -> Result<Request, Failure> {
+    pub fn read(path: &Path, genesis: &Genesis) -> Result<Request, Error> {
         let text = fs::read(path).map_err(at(path))?;
         let request = serde_json::from_slice::<Request>(&text)
             .ok()
             .filter(|request| request.format == FORMAT);
-        let request =
-            request.ok_or_else(|| at(path)(format!("not a request that `{}` wrote", printed("recover"))))?;
+        let request = request.ok_or_else(|| Error::NotARequest {
+            path: path.to_owned(),
+        })?;
         if request.recovery.cluster != genesis.cluster() {
-            return Err(at(path)("it belongs to another cluster than genesis.json"));
+            return Err(crate::error::Error::OtherCluster {
+                path: path.to_owned(),
+            }
+            .into());
         }
         let is_consistent = request
             .kept
@@ -74,14 +80,16 @@ impl Request {
         if request.recovery.is_signed() && is_consistent {
             Ok(request)
         } else {
-            Err(at(path)("it was changed after the admin signed it"))
+            Err(Error::ChangedRequest {
+                path: path.to_owned(),
+            })
         }
     }
 
     /// Writes the request, and replaces any file at this path.
-    pub fn write(&self, path: &Path) -> Result<(), Failure> {
+    pub fn write(&self, path: &Path) -> Result<(), Error> {
         let text = serde_json::to_string_pretty(self).map_err(at(path))?;
-        fs::write(path, text + "\n").map_err(at(path))
+        Ok(fs::write(path, text + "\n").map_err(at(path))?)
     }
 
     /// Adds an admin's signature.
@@ -91,18 +99,18 @@ impl Request {
     }
 
     /// What an admin agrees to.
-    pub fn describe(&self) -> String {
+    pub fn describe(&self) -> Message {
         let recovery = &self.recovery;
-        let mut text = format!(
-            "The admin {} asks for a new generation.\nIt keeps the log up to entry {} and block {} ({}); everything later is lost.\n{}\nIts voters:",
+        let mut text = message!(
+            "The admin {} asks for a new generation.\nIt keeps the log up to entry {} and block {} ({}); everything later is lost.\n{revocations}\nIts voters:",
             key_x(&recovery.admin),
             recovery.cut,
             recovery.block,
-            recovery.head,
-            revocations(),
+            recovery.head;
+            revocations = revocations()
         );
         for member in &recovery.members {
-            text += &format!(
+            text += format!(
                 "\n  node {} at {:?} with the key {}",
                 member.node,
                 member.peer,
@@ -111,10 +119,10 @@ impl Request {
         }
 
         for line in self.kept.iter().flat_map(|kept| kept.rights.describe()) {
-            text += &format!("\n{line}");
+            text += format!("\n{line}");
         }
         for name in self.accepted.names() {
-            text += &format!("\nThat admin has accepted the cause {name:?}.");
+            text += format!("\nThat admin has accepted the cause {name:?}.");
         }
         text
     }

@@ -15,14 +15,15 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use causes::{Failure, at};
 use config::identity;
 use ledger::NodeId;
 use ledger::log::generation::Recovery;
 use raft::offline::Image;
 use raft::{Disk as _, DiskLock, FileDisk};
 
+use super::error::Error;
 use crate::disk_source::OLD_DATA;
+use crate::error::at;
 use crate::local_nodes;
 
 const DRAFT: &str = "partial-";
@@ -88,7 +89,7 @@ impl Swap {
     }
 
     /// Does what remains of steps 3 and 4. The caller holds the locks of all disks.
-    pub async fn finish(&self) -> Result<(), Failure> {
+    pub async fn finish(&self) -> Result<(), Error> {
         let draft = self.draft();
         let disks = local_nodes::disks(&self.data);
         if draft.join(ARCHIVE).exists() {
@@ -107,12 +108,12 @@ impl Swap {
             sync(disk).map_err(at(disk))?;
         }
         fs::remove_dir(&draft).map_err(at(&draft))?;
-        sync(&self.disk()).map_err(at(&draft))
+        Ok(sync(&self.disk()).map_err(at(&draft))?)
     }
 }
 
 /// Keeps nodes and other recoveries off these disks until the locks are dropped.
-pub async fn lock_all(disks: &BTreeMap<NodeId, PathBuf>) -> Result<Vec<DiskLock>, Failure> {
+pub async fn lock_all(disks: &BTreeMap<NodeId, PathBuf>) -> Result<Vec<DiskLock>, Error> {
     let mut locks = Vec::new();
     for (node, disk) in disks {
         locks.push(lock(*node, disk).await?);
@@ -121,13 +122,14 @@ pub async fn lock_all(disks: &BTreeMap<NodeId, PathBuf>) -> Result<Vec<DiskLock>
 }
 
 /// Like [`lock_all`], for one disk.
-pub async fn lock(node: NodeId, disk: &Path) -> Result<DiskLock, Failure> {
+pub async fn lock(node: NodeId, disk: &Path) -> Result<DiskLock, Error> {
     let locked = FileDisk::new(disk).lock().await;
     locked.map_err(|error| match error.kind() {
-        io::ErrorKind::WouldBlock => at(disk)(format!(
-            "node {node} is running, or another recovery is; stop all nodes first"
-        )),
-        _ => Failure::usage(error.to_string()),
+        io::ErrorKind::WouldBlock => Error::DiskInUse {
+            node,
+            disk: disk.to_owned(),
+        },
+        _ => Error::Unlockable(error),
     })
 }
 

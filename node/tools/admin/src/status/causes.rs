@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use causes::{Command, Failure, Message, message};
+use causes::{Command, Kind, Message, message};
 use gridseal_client::{ApiRequest, Connector};
 use ledger::{ClusterId, NodeId};
 use protocol::response::node::certificate::named;
@@ -146,7 +146,7 @@ impl Causes {
                 let what = format!("belongs to cluster {cluster}, but node {example} belongs to another one, {usual}");
                 let remedy = "check its address and its --data. The nodes of a cluster need copies of one genesis.json, and the keys \
                               that were made with it";
-                Problem::new(*node, Failure::unavailable, &what, remedy)
+                Problem::new(*node, Kind::Unavailable, &what, remedy)
             }));
         }
         let Some(faults) = &self.faults else {
@@ -155,7 +155,7 @@ impl Causes {
         let injected = |node: NodeId, what: String| {
             let remedy =
                 message!("to end them, run `{mend}`"; mend = Command::new("break mend").operand(node));
-            Problem::new(node, Failure::unavailable, &what, remedy)
+            Problem::new(node, Kind::Unavailable, &what, remedy)
         };
         for (node, own) in faults
             .nodes

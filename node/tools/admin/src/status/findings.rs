@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use causes::Failure;
+use causes::{Explain as _, Kind};
 use protocol::request::cluster;
 use protocol::response::node::status::Status as NodeStatus;
 use serde::Deserialize as _;
-use serde_json::json;
-use session::Session;
 use session::leader;
 use session::poll::Poll;
+use session::{Error, Session};
 use tokio::time::timeout;
 
 use super::causes::Causes;
+use super::error::Unhealthy;
 use super::problems::{self, Problem};
 use super::report::{Report, statuses};
 use super::targets::Targets;
@@ -41,9 +41,9 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Checks the cluster once. The client has the callable addresses of the targets.
-    pub async fn of(client: &Session, targets: Targets) -> Result<Findings, Failure> {
-        let (mut reports, causes, leadership) = survey(client, &targets).await?;
+    /// Checks the cluster once. The session has the callable addresses of the targets.
+    pub async fn of(session: &Session, targets: Targets) -> Result<Findings, Error> {
+        let (mut reports, causes, leadership) = survey(session, &targets).await?;
         let skews_ms = clocks::skews_ms(&statuses(&reports));
         for status in reports
             .iter_mut()
@@ -54,7 +54,7 @@ impl Findings {
 
         let statuses = statuses(&reports);
         let cut_off = causes.cut_off(&statuses);
-        let stuck = stuck(client, &reports, &cut_off).await;
+        let stuck = stuck(session, &reports, &cut_off).await;
 
         let mut problems = problems::find(&statuses, &targets.listed, &stuck, &cut_off);
         problems.extend(links::problems(&statuses, &causes));
@@ -77,10 +77,10 @@ impl Findings {
     }
 
     /// The command's result. A known cause replaces the silence that it explains.
-    pub fn verdict(&self) -> Result<(), Failure> {
+    pub fn verdict(&self) -> Result<(), Unhealthy> {
         let cause = self.causes.problems().into_iter().next();
         match (verdict(&self.reports, &self.problems), cause) {
-            (Err(failure), Some(cause)) if failure.kind == causes::Kind::Unavailable => Err(cause.failure),
+            (Err(found), Some(cause)) if found.kind() == Kind::Unavailable => Err(Unhealthy::Problem(cause)),
             (verdict, _) => verdict,
         }
     }
@@ -96,11 +96,11 @@ impl Findings {
 /// Asks all nodes, and has a majority confirm the leader. Returns the reports, the known causes of broken
 /// links, and the problems with the leader. It retries for a few seconds while there are such problems, or
 /// broken links although all nodes respond, because a node may just have started.
-async fn survey(client: &Session, targets: &Targets) -> Result<(Vec<Report>, Causes, Vec<Problem>), Failure> {
+async fn survey(session: &Session, targets: &Targets) -> Result<(Vec<Report>, Causes, Vec<Problem>), Error> {
     let poll = Poll::new(4 * PAUSE, REPROBE);
     let mut has_seen_stalemate = false;
     loop {
-        let (mut reports, dial_outs) = targets.ask(client).await?;
+        let (mut reports, dial_outs) = targets.ask(session).await?;
         let mut causes = Causes::of(&statuses(&reports));
         causes.dial_outs = dial_outs;
         for report in &mut reports {
@@ -123,12 +123,12 @@ async fn survey(client: &Session, targets: &Targets) -> Result<(Vec<Report>, Cau
         // A node that has seen the elections has also seen the faults of that time.
         let responding = reports.iter().filter(|report| report.own_status().is_some());
         if let Some(report) = responding.max_by_key(|report| Some(report.own_status()?.recent_elections)) {
-            causes.ask_for_faults(&report.address, client.connector()).await;
+            causes.ask_for_faults(&report.address, session.connector()).await;
         }
         let answered = statuses(&reports);
         let cut_off = causes.cut_off(&answered);
         let mut leadership =
-            leadership::problems(&answered, confirmed_leader(client, &reports, &cut_off).await);
+            leadership::problems(&answered, confirmed_leader(session, &reports, &cut_off).await);
         leadership.retain(|problem| !cut_off.contains(&problem.node));
         let is_reconnecting =
             answered.len() == reports.len() && !links::problems(&answered, &causes).is_empty();
@@ -146,18 +146,18 @@ async fn survey(client: &Session, targets: &Targets) -> Result<(Vec<Report>, Cau
 }
 
 /// The leader that the best-informed node names, if a majority confirms it.
-async fn confirmed_leader(client: &Session, reports: &[Report], cut_off: &[u64]) -> Option<u64> {
+async fn confirmed_leader(session: &Session, reports: &[Report], cut_off: &[u64]) -> Option<u64> {
     let statuses = reports
         .iter()
         .filter_map(|report| Some((report.position?, report.own_status()?)))
         .filter(|(_, status)| !cut_off.contains(&status.node));
     let (position, best) = statuses.max_by_key(|(_, status)| leader::rank(status))?;
-    leader::confirm(client, position, best).await?.status.leader
+    leader::confirm(session, position, best).await?.status.leader
 }
 
 /// The nodes that lack committed entries and apply none while they are watched. Those that are `cut_off`
 /// needn't be watched.
-async fn stuck(client: &Session, reports: &[Report], cut_off: &[u64]) -> Vec<u64> {
+async fn stuck(session: &Session, reports: &[Report], cut_off: &[u64]) -> Vec<u64> {
     let statuses = || reports.iter().map(Report::own_status);
     let committed = statuses().flatten().map(|status| status.committed).max();
     let watched = reports.iter().map(|report| async move {
@@ -167,7 +167,7 @@ async fn stuck(client: &Session, reports: &[Report], cut_off: &[u64]) -> Vec<u64
             // The timeout below ends the loop, and also interrupts a request that hangs.
             let poll = Poll::new(PAUSE, Duration::MAX);
             while poll.again().await {
-                let now = ask_again(client, reports, report).await;
+                let now = ask_again(session, reports, report).await;
                 if now.is_some_and(|now| now.applied > first.applied) {
                     return;
                 }
@@ -183,53 +183,52 @@ async fn stuck(client: &Session, reports: &[Report], cut_off: &[u64]) -> Vec<u64
 }
 
 /// A node's present status, by the way in which its report came.
-async fn ask_again(client: &Session, reports: &[Report], report: &Report) -> Option<NodeStatus> {
+async fn ask_again(session: &Session, reports: &[Report], report: &Report) -> Option<NodeStatus> {
     if let Some(position) = report.position {
-        return client
+        return session
             .fetch_local_from(position, &cluster::Status::new())
             .await
             .ok();
     }
 
     let responding = reports.iter().filter(|other| other.status.is_ok());
-    let mut dial_outs = dial_out::ask(client, responding.filter_map(|other| other.position)).await;
+    let mut dial_outs = dial_out::ask(session, responding.filter_map(|other| other.position)).await;
     let body = dial_outs.remove(&report.own_status()?.node)??;
     NodeStatus::deserialize(&body).ok()
 }
 
-/// The gravest failure: an alarm, else a node that is silent or cut off, else the first problem.
-pub fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
+/// The gravest finding: an alarm, else a node that is silent or cut off, else the first problem.
+pub fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Unhealthy> {
     for report in reports {
         if let Ok(status) = &report.status
             && !status.alarms.is_empty()
         {
-            return Err(Failure::refused(format!(
-                "{} raised an alarm: {}",
-                report.address,
-                json!(status.alarms)
-            )));
+            return Err(Unhealthy::Alarms {
+                address: report.address.clone(),
+                alarms: status.alarms.clone(),
+            });
         }
     }
     for report in reports {
         match &report.status {
             Ok(status) if status.removed || status.disk_hung || status.awaited_file.is_some() => {}
             Ok(status) if !problems.is_empty() && unknown_keys::explain(status, &statuses(reports)) => {}
-            Err(silence) => return Err(Failure::unavailable(silence.clone())),
+            Err(silence) => return Err(Unhealthy::NoStatus { why: silence.clone() }),
             Ok(status) if !status.majority => {
                 let leader = statuses(reports).into_iter().find(|other| other.leads());
-                let message = match leader {
-                    Some(leader) => format!(
-                        "{}: this node is cut off from the leader, node {}",
-                        report.address, leader.node
-                    ),
-                    None => format!("{}: this node can't reach a majority", report.address),
-                };
-                return Err(Failure::unavailable(message));
+                let address = report.address.clone();
+                return Err(match leader {
+                    Some(leader) => Unhealthy::CutOff {
+                        address,
+                        leader: leader.node,
+                    },
+                    None => Unhealthy::NoMajority { address },
+                });
             }
             Ok(_) => {}
         }
     }
     problems
         .first()
-        .map_or(Ok(()), |problem| Err(problem.failure.clone()))
+        .map_or(Ok(()), |problem| Err(Unhealthy::Problem(problem.clone())))
 }

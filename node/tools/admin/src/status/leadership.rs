@@ -1,6 +1,6 @@
 //! Checks that every node follows the leader that a majority has confirmed.
 
-use causes::Failure;
+use causes::Kind;
 use protocol::response::node::status::Status;
 use session::leader::is_serving;
 
@@ -24,7 +24,7 @@ pub fn problems(statuses: &[&Status], confirmed: Option<u64>) -> Vec<Problem> {
                 "wait until it has before you stop another node",
             )
         };
-        Some(Problem::new(status.node, Failure::unavailable, what, remedy))
+        Some(Problem::new(status.node, Kind::Unavailable, what, remedy))
     };
     statuses
         .iter()
@@ -57,8 +57,8 @@ mod tests {
             ),
         ] {
             let found = problems(&[&crate::status::example_status(&fields)], confirmed).pop();
-            match (found.map(|problem| problem.failure), expected) {
-                (Some(Failure::unavailable(text)), Some(words)) => assert_eq!(text, Only(words), "{fields}"),
+            match (found.map(|problem| (problem.kind, problem.summary)), expected) {
+                (Some((Kind::Unavailable, text)), Some(words)) => assert_eq!(text, Only(words), "{fields}"),
                 (None, None) => {}
                 (failure, _) => panic!("{fields}: {failure:?} instead of {expected:?}"),
             }

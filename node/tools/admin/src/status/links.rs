@@ -1,6 +1,6 @@
 //! What the nodes report about the network between them: broken links, round trips and elections.
 
-use causes::Failure;
+use causes::Kind;
 use protocol::response::node::status::Status;
 
 use super::causes::Causes;
@@ -45,7 +45,7 @@ pub fn problems(statuses: &[&Status], causes: &Causes) -> Vec<Problem> {
         };
         Problem::new(
             from,
-            Failure::unavailable,
+            Kind::Unavailable,
             &format!("can't reach node {to}, a voter ({why})"),
             &remedy,
         )

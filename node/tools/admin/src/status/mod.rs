@@ -2,6 +2,7 @@
 
 pub mod causes;
 pub mod clocks;
+mod error;
 pub mod findings;
 pub mod leadership;
 pub mod links;
@@ -13,6 +14,8 @@ pub mod targets;
 pub mod tls_rollout;
 mod too_old;
 pub mod unknown_keys;
+
+pub use self::error::Unhealthy;
 
 /// A response for tests: that of a ready leader of three nodes, with these `fields` replaced.
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Finds problems by comparing the nodes' `cluster.status` responses, and suggests remedies.
 
-use causes::{Command, Failure, Message, message};
+use causes::{Command, Kind, Message, message};
 use protocol::response::node::status::{PresentedKey, RulesStatus, SealSettings, Status};
 
 use super::{too_old, unknown_keys};
@@ -12,7 +12,7 @@ const SKEW_MS: i64 = 10_000;
 const LAG_MS: i64 = 60_000;
 
 /// A problem that makes `status` fail.
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// The node that has it, or that reports it.
     pub node: u64,
@@ -20,17 +20,14 @@ pub struct Problem {
     pub text: String,
     /// The commands in `text`.
     pub mentions: Vec<Command>,
-    /// The command's error if this is the first problem.
-    pub failure: Failure,
+    /// What is wrong, as a clause without the remedy.
+    pub summary: String,
+    /// Who or what is at fault.
+    pub kind: Kind,
 }
 
 impl Problem {
-    pub(super) fn new(
-        node: u64,
-        failure: fn(String) -> Failure,
-        what: &str,
-        remedy: impl Into<Message>,
-    ) -> Problem {
+    pub(super) fn new(node: u64, kind: Kind, what: &str, remedy: impl Into<Message>) -> Problem {
         let Message {
             text: remedy,
             mentions,
@@ -42,13 +39,14 @@ impl Problem {
             node,
             text: printable(format!("Node {node} {what}: {remedy}.")),
             mentions,
-            failure: failure(printable(format!("node {node} {what}"))),
+            summary: printable(format!("node {node} {what}")),
+            kind,
         }
     }
 
-    /// The text for the terminal, with its commands as they can be pasted.
-    pub fn printed(&self) -> String {
-        ::causes::complete(&self.text, &self.mentions)
+    /// The text with its commands.
+    pub fn message(&self) -> Message {
+        Message::from(&self.text).mentioning(&self.mentions)
     }
 }
 
@@ -110,7 +108,7 @@ pub fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off: &[u64]
     asked.dedup();
     problems.extend(asked.into_iter().filter(|node| is_removed(*node)).map(|node| {
         let remedy = "stop it and delete its [[node]] from the cluster files";
-        Problem::new(node, Failure::unavailable, "was removed from the cluster", remedy)
+        Problem::new(node, Kind::Unavailable, "was removed from the cluster", remedy)
     }));
     problems
 }
@@ -155,7 +153,7 @@ fn refusing_values(status: &Status) -> Option<Problem> {
     let why = status.refusing_values.as_deref()?;
     Some(Problem::new(
         status.node,
-        Failure::unavailable,
+        Kind::Unavailable,
         "refuses new values",
         why,
     ))
@@ -171,7 +169,7 @@ fn key(status: &Status, reference: &Status) -> Option<Problem> {
             .option("peer", "HOST:PORT")
             .separate_option("key", held);
         let remedy = message!("run `{add}`"; add = add);
-        return Some(Problem::new(node, Failure::refused, "is not a member", remedy));
+        return Some(Problem::new(node, Kind::Refused, "is not a member", remedy));
     };
     let remedy = match key.revoked {
         _ if registered.key == held => return None,
@@ -187,7 +185,7 @@ fn key(status: &Status, reference: &Status) -> Option<Problem> {
         ),
     };
     let what = "signs with a key that isn't the registered one, so its signatures don't count";
-    Some(Problem::new(node, Failure::refused, what, remedy))
+    Some(Problem::new(node, Kind::Refused, what, remedy))
 }
 
 /// Advises pinning only a key that the newest log confirms. One pin is enough, because the node then asks
@@ -221,7 +219,7 @@ fn unknown_key(status: &Status, all: &[&Status]) -> Option<Problem> {
             ),
         ),
     };
-    Some(Problem::new(status.node, Failure::unavailable, &what, remedy))
+    Some(Problem::new(status.node, Kind::Unavailable, &what, remedy))
 }
 
 fn gateway_key(status: &Status) -> Option<Problem> {
@@ -230,7 +228,7 @@ fn gateway_key(status: &Status) -> Option<Problem> {
                   seal under their own keys";
     status
         .needs_gateway_key
-        .then(|| Problem::new(status.node, Failure::refused, what, remedy))
+        .then(|| Problem::new(status.node, Kind::Refused, what, remedy))
 }
 
 /// An epoch that is overdue. A leader that seals knows best, because a restarted follower may not know which
@@ -247,13 +245,13 @@ fn overdue(statuses: &[&Status]) -> Option<Problem> {
          a key with the role `operator` on `*` can seal a period by hand";
         lead = Command::new("member lead")
     );
-    Some(Problem::new(status.node, Failure::refused, &what, remedy))
+    Some(Problem::new(status.node, Kind::Refused, &what, remedy))
 }
 
 fn uncertified(status: &Status) -> Option<Problem> {
     let why = Message::from(status.certification_blocked.as_deref()?).mentioning(&status.mentions);
     let what = "can't get the blocks of the former voters certified";
-    Some(Problem::new(status.node, Failure::refused, what, why))
+    Some(Problem::new(status.node, Kind::Refused, what, why))
 }
 
 /// Why a leader has no snapshot to send, if the rules require a certified one.
@@ -282,7 +280,7 @@ fn hung_disk(status: &Status) -> Option<Problem> {
         span(i64::try_from(status.disk_wait_ms).unwrap_or(i64::MAX))
     );
     let remedy = "it counts as failed until the disk responds, so stop no other node; check its volume and the kernel's log, or replace it";
-    Some(Problem::new(status.node, Failure::unavailable, &what, remedy))
+    Some(Problem::new(status.node, Kind::Unavailable, &what, remedy))
 }
 
 fn awaited_file(status: &Status) -> Option<Problem> {
@@ -293,7 +291,7 @@ fn awaited_file(status: &Status) -> Option<Problem> {
          node-{}/disk/archive in its data directory. It then goes on by itself",
         status.node
     );
-    Some(Problem::new(status.node, Failure::unavailable, &what, &remedy))
+    Some(Problem::new(status.node, Kind::Unavailable, &what, &remedy))
 }
 
 fn damaged_files(status: &Status) -> Option<Problem> {
@@ -308,7 +306,7 @@ fn damaged_files(status: &Status) -> Option<Problem> {
          a backup into node-{}/disk/archive in its data directory",
         status.node
     );
-    Some(Problem::new(status.node, Failure::refused, &what, &remedy))
+    Some(Problem::new(status.node, Kind::Refused, &what, &remedy))
 }
 
 fn skew(status: &Status) -> Option<Problem> {
@@ -318,13 +316,13 @@ fn skew(status: &Status) -> Option<Problem> {
         offset(skew_ms)
     );
     let remedy = "synchronise the clocks of all nodes, with NTP for example";
-    Some(Problem::new(status.node, Failure::refused, &what, remedy))
+    Some(Problem::new(status.node, Kind::Refused, &what, remedy))
 }
 
 fn old_release(node: u64) -> Problem {
     let what = "runs a release older than 0.13.0, and stops at the first log entry that it can't read";
     let remedy = "install this release on it and start it again; it keeps its data";
-    Problem::new(node, Failure::refused, what, remedy)
+    Problem::new(node, Kind::Refused, what, remedy)
 }
 
 fn lag(status: &Status) -> Option<Problem> {
@@ -338,7 +336,7 @@ fn lag(status: &Status) -> Option<Problem> {
         "has a ledger whose time is {} the majority's clocks",
         offset(-lag_ms)
     );
-    Some(Problem::new(status.node, Failure::refused, &what, remedy))
+    Some(Problem::new(status.node, Kind::Refused, &what, remedy))
 }
 
 /// The nodes whose settings are not the most common ones.
@@ -357,7 +355,7 @@ fn sealing(statuses: &[&Status]) -> Vec<Problem> {
         );
         let remedy = "sealing depends on which node leads; make [seal] the same in all cluster files and restart the nodes whose file \
                       changed";
-        Problem::new(node, Failure::refused, &what, remedy)
+        Problem::new(node, Kind::Refused, &what, remedy)
     };
     known().filter(|(_, seal)| *seal != usual).map(problem).collect()
 }
@@ -384,7 +382,7 @@ fn time_zones(statuses: &[&Status]) -> Vec<Problem> {
             let what = format!("has the time zone {zone}, but node {example} has {usual}");
             let remedy = "dates depend on which node answers; give all nodes the same file `time-zone` in their data directory, and \
                           restart those whose file changed";
-            problems.push(Problem::new(status.node, Failure::refused, &what, remedy));
+            problems.push(Problem::new(status.node, Kind::Refused, &what, remedy));
         }
     }
     problems
@@ -415,7 +413,7 @@ fn behind(status: &Status, all: &[&Status]) -> Problem {
         status.applied,
         committed.unwrap_or(0)
     );
-    Problem::new(node, Failure::unavailable, &what, remedy)
+    Problem::new(node, Kind::Unavailable, &what, remedy)
 }
 
 /// Formats a clock offset, as in `3.0 days behind`.

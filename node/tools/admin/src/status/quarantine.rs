@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use causes::{Command, Failure, message};
+use causes::{Command, Kind, message};
 use ledger::NodeId;
 use protocol::response::node::status::Status;
 
@@ -82,7 +82,7 @@ impl Blocker {
         };
 
         let what = format!("{cause}, and waits for an election that the other nodes can't hold without it");
-        Problem::new(node, Failure::unavailable, &what, remedy)
+        Problem::new(node, Kind::Unavailable, &what, remedy)
     }
 }
 

@@ -1,6 +1,8 @@
 //! One node's response, as `gridseal status` judges it.
 
+use causes::Message;
 use config::split_scheme;
+use gridseal_client::with_own_advice;
 use protocol::response::OLDEST_RELEASE;
 use protocol::response::node::status::Status as NodeStatus;
 use serde::Deserialize as _;
@@ -14,7 +16,7 @@ use super::{links, unknown_keys};
 pub struct Report {
     /// The node's API.
     pub address: String,
-    /// The node's position in the client, unless the response came through another node.
+    /// The node's position in the session, unless the response came through another node.
     pub position: Option<usize>,
     /// The body of a successful response. `--json` prints it unchanged, including fields that this build
     /// doesn't know.
@@ -76,12 +78,12 @@ impl Report {
     }
 
     /// A note if the node's API was called in vain, although the node runs.
-    pub fn detour(&self) -> Option<String> {
+    pub fn detour(&self) -> Option<Message> {
         let why = self.direct_failure.as_ref()?;
         let node = self.status.as_ref().ok()?.node;
-        Some(format!(
+        Some(with_own_advice(format!(
             "the status of node {node} came through another node, because its API failed ({why})"
-        ))
+        )))
     }
 
     /// The problem and its remedy, if the node's response can't be decoded.
@@ -95,13 +97,16 @@ impl Report {
 
     /// Why a node gave no answer over HTTPS. The table can't tell a refused certificate from a node that is
     /// down.
-    pub fn https_failure(&self) -> Option<String> {
+    pub fn https_failure(&self) -> Option<Message> {
         let why = self
             .status
             .as_ref()
             .err()
             .filter(|_| split_scheme(&self.address).0)?;
-        Some(format!("No status from {}.", formatting::printable(why)))
+        Some(with_own_advice(format!(
+            "No status from {}.",
+            formatting::printable(why)
+        )))
     }
 
     /// The node's id and the reasons why it isn't ready. If an unknown key or another known cause explains

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use causes::{Command, Failure, message};
+use causes::{Command, Kind, message};
 use ledger::NodeId;
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::{LastEntry, Status};
@@ -133,7 +133,7 @@ impl Stalemate {
         } else {
             recovery
         };
-        Problem::new(server, Failure::unavailable, &what, remedy)
+        Problem::new(server, Kind::Unavailable, &what, remedy)
     }
 }
 

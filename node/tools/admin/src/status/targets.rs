@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use causes::Failure;
 use gridseal_client::ApiRequest;
 use protocol::request::cluster;
 use protocol::response::node::status::Status as NodeStatus;
 use session::leader;
-use session::{Response, Session};
+use session::{Error, Response, Session};
 
 use super::report::Report;
 use crate::dial_out;
@@ -35,11 +34,11 @@ impl Targets {
 
     /// Asks each node for its status, directly or through the others. Also returns the nodes that only dial
     /// out.
-    pub(crate) async fn ask(&self, client: &Session) -> Result<(Vec<Report>, BTreeSet<u64>), Failure> {
+    pub(crate) async fn ask(&self, session: &Session) -> Result<(Vec<Report>, BTreeSet<u64>), Error> {
         let request = ApiRequest::of(&cluster::Status::new()).local();
-        let responses = client.request_all(&request).await?;
+        let responses = session.request_all(&request).await?;
         let responding = (0..responses.len()).filter(|position| responses[*position].is_ok());
-        let dial_outs = dial_out::ask(client, responding).await;
+        let dial_outs = dial_out::ask(session, responding).await;
 
         let mut reports = Vec::new();
         for (place, address) in self.addresses.iter().enumerate() {
@@ -80,8 +79,8 @@ impl Targets {
 
 /// The ids and addresses in a node's own cluster file, if it has other voters than `ids`. The built-in file
 /// is only a guess, as in another directory than that of `up --nodes 5`.
-pub async fn nodes_beyond(client: &Session, ids: &[u64]) -> Option<(Vec<u64>, Vec<String>)> {
-    let mut views = leader::views(client).await.ok()?.into_iter().flatten();
+pub async fn nodes_beyond(session: &Session, ids: &[u64]) -> Option<(Vec<u64>, Vec<String>)> {
+    let mut views = leader::views(session).await.ok()?.into_iter().flatten();
     // A node that was removed must still be reported.
     let differs = |status: &NodeStatus| {
         !status.voters.is_empty()
@@ -89,7 +88,7 @@ pub async fn nodes_beyond(client: &Session, ids: &[u64]) -> Option<(Vec<u64>, Ve
             && !ids.iter().any(|id| status.former_members.contains(id))
     };
     let view = views.find(|view| differs(&view.status))?;
-    let survey = client
+    let survey = session
         .fetch_from(view.position, &cluster::Nodes::new())
         .await
         .ok()?;

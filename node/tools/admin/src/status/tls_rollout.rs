@@ -1,6 +1,6 @@
 //! Ends the change to TLS between nodes. Under `preferred`, anybody on the path can force plain text.
 
-use causes::Failure;
+use causes::Kind;
 use protocol::response::node::status::Status;
 
 use super::problems::Problem;
@@ -10,7 +10,7 @@ pub fn problems(statuses: &[&Status]) -> Vec<Problem> {
     let problem = |status: &&Status| {
         Problem::new(
             status.node,
-            Failure::refused,
+            Kind::Refused,
             "still allows plain text, although all of its peers use TLS",
             "delete the line `peers = \"preferred\"` from its cluster file, and restart it",
         )
