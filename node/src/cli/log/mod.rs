@@ -106,7 +106,7 @@ impl Command {
 }
 
 async fn follow(
-    client: &Session,
+    session: &Session,
     mut reader: Reader,
     mut narrator: Narrator<'_>,
     mut printer: Printer<'_>,
@@ -119,7 +119,7 @@ async fn follow(
 
         // A node compresses its newest chunk for each request, so ask for that only if there is something
         // new.
-        let Some((node, status)) = most_advanced(client, generation).await? else {
+        let Some((node, status)) = most_advanced(session, generation).await? else {
             outage.report("no node that responds is in touch with a majority");
             continue;
         };
@@ -132,7 +132,7 @@ async fn follow(
             Record::Recovery(..) => Err(recovered()),
             Record::Entry(_) => printer.print(&narrator.lines(step)),
         };
-        match reader.catch_up(client, node, None, &mut print).await {
+        match reader.catch_up(session, node, None, &mut print).await {
             Ok(claimed) => reader.replay.check_claims(&claimed)?,
             Err(failure) if failure.kind == Kind::Unavailable => {
                 outage.report(&failure.message.printed());
@@ -140,7 +140,7 @@ async fn follow(
             }
             Err(failure) => {
                 // A recovery during the request is the better explanation.
-                most_advanced(client, generation).await?;
+                most_advanced(session, generation).await?;
                 return Err(failure);
             }
         }
@@ -156,8 +156,8 @@ async fn follow(
 
 /// The place and status of the node with the longest log among those in a majority. Fails if any is of a
 /// later generation.
-async fn most_advanced(client: &Session, generation: u32) -> Result<Option<(usize, Status)>, Failure> {
-    let responses = client.fetch_local_all(&cluster::Status::new()).await?;
+async fn most_advanced(session: &Session, generation: u32) -> Result<Option<(usize, Status)>, Failure> {
+    let responses = session.fetch_local_all(&cluster::Status::new()).await?;
     let mut serving = Vec::new();
     for (node, response) in responses.into_iter().enumerate() {
         let Ok(status) = response else {

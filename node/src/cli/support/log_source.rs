@@ -74,7 +74,7 @@ impl Source {
         if !genesis.keeps_log() {
             return Err(at(&path)(NOT_KEPT));
         }
-        Reader::new(genesis)
+        Ok(Reader::new(genesis)?)
     }
 
     /// The cluster's time zone, if it is stored beside the trusted genesis.
@@ -117,8 +117,8 @@ impl Source {
     pub(in crate::cli) async fn connect(&self, connector: &Connector) -> Result<Session, Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref(), connector)?;
         reachability::check_listening(&nodes).await?;
-        let client = self.credentials.client(nodes, TIMEOUT)?;
-        Ok(client.map_client(|client| client.with_response_limit(MAX_RESPONSE_BYTES)))
+        let session = self.credentials.client(nodes, TIMEOUT)?;
+        Ok(session.map_client(|client| client.with_response_limit(MAX_RESPONSE_BYTES)))
     }
 
     /// Checks the files that the snapshot of `--from` refers to, and returns their number. A recovery needs
@@ -128,14 +128,14 @@ impl Source {
             return Ok(None);
         };
         let (_, genesis) = self.prepare()?;
-        check_files(&from, &genesis, &reporter()).await.map(Some)
+        Ok(Some(check_files(&from, &genesis, &reporter()).await?))
     }
 
     /// Replays the log to its present end.
     pub(in crate::cli) async fn read(
         &self,
         reader: &mut Reader,
-        visit: &mut Visitor<'_>,
+        visit: &mut Visitor<'_, Failure>,
         connector: &Connector,
     ) -> Result<Claims, Failure> {
         match &self.from {

@@ -4,7 +4,10 @@
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
 mod effects;
+mod error;
 pub mod filter;
 pub mod lines;
 pub mod reader;
 pub mod wording;
+
+pub use self::error::Error;

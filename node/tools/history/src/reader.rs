@@ -1,24 +1,24 @@
 //! Reads a kept log from the nodes or from a disk, and replays it, for `audit` and `log`.
 
 use std::fs::{self, File};
-use std::io::ErrorKind;
 use std::path::Path;
 
 use admin::disk_source;
 use admin::local_nodes::readable;
-use causes::{Failure, at};
 use config::Archiving;
 use gridseal_client::ApiRequest;
 use ledger::crypto::jws::base64url_decode;
 use ledger::{Applied, Digest, Entry, Genesis, Ledger};
-use protocol::request;
 use protocol::response::books::audit::{Block, LogChunk};
+use protocol::{Call, request};
 use reporter::Reporter;
 use server::audit::record::{self, Record};
 use server::audit::replay::Replay;
 use server::cluster::disk_log;
 use session::Session;
 use session::idempotency;
+
+use crate::error::{Error, at};
 
 /// A record that has just been replayed.
 pub struct Step<'a> {
@@ -32,8 +32,8 @@ pub struct Step<'a> {
     pub(crate) ledger: &'a Ledger,
 }
 
-/// Gets each record after it is replayed. An error ends the reading.
-pub type Visitor<'a> = dyn FnMut(&Step<'_>) -> Result<(), Failure> + 'a;
+/// Gets each record after it is replayed. An error, which is of the caller's own type, ends the reading.
+pub type Visitor<'a, E> = dyn FnMut(&Step<'_>) -> Result<(), E> + 'a;
 
 /// The index and digest of blocks that the log's source calls certified. The replay must have certified them
 /// too.
@@ -59,7 +59,7 @@ pub struct Reader {
 
 impl Reader {
     /// Starts a replay at a trusted genesis.
-    pub fn new(genesis: Genesis) -> Result<Reader, Failure> {
+    pub fn new(genesis: Genesis) -> Result<Reader, Error> {
         Ok(Reader {
             replay: Replay::new(genesis.clone(), scratch_file()?, Archiving::default().policy()),
             genesis,
@@ -73,17 +73,18 @@ impl Reader {
 
     /// Returns the newest certified block according to each node, so that no single one can serve a history
     /// of its own.
-    pub async fn read_nodes(&mut self, client: &Session, visit: &mut Visitor<'_>) -> Result<Claims, Failure> {
-        let statuses = Vec::from_iter(readable(
-            client.fetch_all(&request::cluster::Status::new()).await?,
-            client.reporter(),
-        )?);
+    pub async fn read_nodes<E: From<Error>>(
+        &mut self,
+        session: &Session,
+        visit: &mut Visitor<'_, E>,
+    ) -> Result<Claims, E> {
+        let statuses = ask_all(session, &request::cluster::Status::new()).await?;
         let certified = |block: &Block| block.certified.then_some((block.index, block.digest.0));
         let newest_blocks = statuses.iter().filter_map(|status| status.newest_block.as_ref());
         let mut claimed = Vec::from_iter(newest_blocks.filter_map(certified));
 
         let last_index = statuses.iter().map(|status| status.applied).max();
-        claimed.extend(self.catch_up(client, 0, last_index, visit).await?);
+        claimed.extend(self.catch_up(session, 0, last_index, visit).await?);
         if self.withheld_from.is_none() {
             return Ok(claimed);
         }
@@ -94,41 +95,35 @@ impl Reader {
             return Ok(Vec::new());
         };
         let request = request::cluster::Blocks::new().from(newest).limit(1);
-        let responses = readable(client.fetch_all(&request).await?, client.reporter())?;
+        let responses = ask_all(session, &request).await?;
         Ok(responses
+            .iter()
             .filter_map(|blocks| certified(blocks.first()?))
             .collect())
     }
 
     /// Replays the records that are new, asking `node` first. With `last_index`, it shows its progress
     /// through a log of several chunks.
-    pub async fn catch_up(
+    pub async fn catch_up<E: From<Error>>(
         &mut self,
-        client: &Session,
+        session: &Session,
         mut node: usize,
         last_index: Option<u64>,
-        visit: &mut Visitor<'_>,
-    ) -> Result<Claims, Failure> {
-        // A malformed chunk fails the audit, like a damaged one.
-        let malformed = || Failure::refused("a node's response to audit.log is malformed".to_owned());
+        visit: &mut Visitor<'_, E>,
+    ) -> Result<Claims, E> {
         let mut progress = None;
         let certified = loop {
-            let ask = ApiRequest::of(&request::audit::Log::new(self.chunk));
-            let response = client.call(node, &ask).await?;
+            let (responder, chunk) = fetch_chunk(session, node, self.chunk).await?;
             // Stay with the node that responded, since one that is cut off would delay every chunk.
-            node = (0..client.len())
-                .find(|place| client.address(*place) == response.node)
-                .unwrap_or(node);
-            let chunk: LogChunk =
-                serde_json::from_value(response.ok(&ask.action)?).map_err(|_| malformed())?;
+            node = responder;
             if progress.is_none() && !chunk.last {
                 progress =
-                    last_index.map(|last| client.reporter().progress("log entries", last.saturating_add(1)));
+                    last_index.map(|last| session.reporter().progress("log entries", last.saturating_add(1)));
             }
 
             let before = self.next;
             self.take(
-                &base64url_decode(&chunk.content).ok_or_else(malformed)?,
+                &base64url_decode(&chunk.content).ok_or(Error::MalformedResponse)?,
                 chunk.last,
                 visit,
             )?;
@@ -155,25 +150,30 @@ impl Reader {
             progress.finish();
         }
         match certified {
-            Some((index, digest)) => Ok(vec![(index, Digest::parse(&digest).ok_or_else(malformed)?)]),
+            Some((index, digest)) => Ok(vec![(
+                index,
+                Digest::parse(&digest).ok_or(Error::MalformedResponse)?,
+            )]),
             None => Ok(Vec::new()),
         }
     }
 
     /// Returns the newest certified block according to the disk's snapshot.
-    pub async fn read_disk(
+    pub async fn read_disk<E: From<Error>>(
         &mut self,
         from: &Path,
         reporter: &Reporter,
-        visit: &mut Visitor<'_>,
-    ) -> Result<Claims, Failure> {
-        let (path, image) = disk_source::open(from, &self.genesis, reporter).await?;
+        visit: &mut Visitor<'_, E>,
+    ) -> Result<Claims, E> {
+        let (path, image) = disk_source::open(from, &self.genesis, reporter)
+            .await
+            .map_err(Error::Disk)?;
         let (kept, certified) = disk_log::read(&image).await.map_err(at(&path))?;
         let tail: Vec<_> = kept.tail_chunks().collect::<Result<_, _>>().map_err(at(&path))?;
 
         let chunks = kept.chunks.len() + tail.len();
         let progress = (chunks > 1).then(|| reporter.progress("chunks of the log", chunks as u64));
-        let mut take = |content: &[u8]| -> Result<(), Failure> {
+        let mut take = |content: &[u8]| -> Result<(), E> {
             self.take(content, false, visit)?;
             if let Some(progress) = &progress {
                 progress.add(1);
@@ -181,7 +181,11 @@ impl Reader {
             Ok(())
         };
         for chunk in &kept.chunks {
-            let unreadable = |error| Failure::refused(format!("{}: {}: {error}", path.display(), chunk.name));
+            let unreadable = |source| Error::UnreadableChunk {
+                disk: path.clone(),
+                name: chunk.name.clone(),
+                source,
+            };
             take(&image.attachment(chunk).await.map_err(unreadable)?)?;
         }
         for content in tail {
@@ -194,14 +198,21 @@ impl Reader {
         Ok(Vec::from_iter(certified))
     }
 
-    fn take(&mut self, chunk: &[u8], is_growing: bool, visit: &mut Visitor<'_>) -> Result<(), Failure> {
-        let damaged =
-            |error| Failure::refused(format!("chunk {} of the log is damaged: {error}", self.chunk));
+    fn take<E: From<Error>>(
+        &mut self,
+        chunk: &[u8],
+        is_growing: bool,
+        visit: &mut Visitor<'_, E>,
+    ) -> Result<(), E> {
+        let damaged = |source| Error::DamagedChunk {
+            number: self.chunk,
+            source,
+        };
         let mut records = record::unpack(chunk).map_err(damaged)?;
 
         let known = self.count_known(&records)?;
         for (index, record) in &records[known..] {
-            let executed = self.replay.step(*index, record)?;
+            let executed = self.replay.step(*index, record).map_err(Error::Replay)?;
             self.next = index.saturating_add(1);
             visit(&Step {
                 index: *index,
@@ -221,7 +232,7 @@ impl Reader {
     }
 
     /// The number of a chunk's first records that were replayed while it was still growing.
-    fn count_known(&mut self, records: &[(u64, Record)]) -> Result<usize, Failure> {
+    fn count_known(&mut self, records: &[(u64, Record)]) -> Result<usize, Error> {
         let Some(last) = &self.resume_after else {
             return Ok(0);
         };
@@ -230,18 +241,30 @@ impl Reader {
             return Ok(records.len());
         };
         if records[place] != *last {
-            return Err(Failure::refused(format!(
-                "the log no longer has entry {} as it was read before",
-                last.0
-            )));
+            return Err(Error::ChangedEntry { index: last.0 });
         }
         self.resume_after = None;
         Ok(place + 1)
     }
 }
 
+/// The readable responses of all nodes.
+async fn ask_all<R: Call>(session: &Session, request: &R) -> Result<Vec<R::Response>, Error> {
+    Ok(readable(session.fetch_all(request).await?, session.reporter())?.collect())
+}
+
+/// The position of the node that responded, and its chunk with this number.
+async fn fetch_chunk(session: &Session, first: usize, number: u64) -> Result<(usize, LogChunk), Error> {
+    let ask = ApiRequest::of(&request::audit::Log::new(number));
+    let response = session.call(first, &ask).await?;
+    let responder = (0..session.len()).find(|place| session.address(*place) == response.node);
+
+    let chunk = serde_json::from_value(response.ok(&ask.action)?).map_err(|_| Error::MalformedResponse)?;
+    Ok((responder.unwrap_or(first), chunk))
+}
+
 /// Creates an unlinked temporary file, whose space is freed when the process ends.
-fn scratch_file() -> Result<File, Failure> {
+fn scratch_file() -> Result<File, Error> {
     use std::os::unix::fs::OpenOptionsExt as _;
     let path = std::env::temp_dir().join(format!("gridseal-audit-{}", idempotency::random_key()?));
     let file = File::options()
@@ -255,27 +278,48 @@ fn scratch_file() -> Result<File, Failure> {
 }
 
 /// Checks the files that the snapshot of a disk refers to, and returns their number.
-pub async fn check_files(from: &Path, genesis: &Genesis, reporter: &Reporter) -> Result<usize, Failure> {
+pub async fn check_files(from: &Path, genesis: &Genesis, reporter: &Reporter) -> Result<usize, Error> {
     let (path, image) = disk_source::open(from, genesis, reporter).await?;
     let files = image.attachments();
 
-    let mut damaged = String::new();
+    let mut damaged = Vec::new();
     for file in files {
-        let defect = match image.attachment(file).await {
-            Ok(_) => continue,
-            Err(error) if error.kind() == ErrorKind::NotFound => "missing".to_owned(),
-            Err(error) if error.kind() == ErrorKind::InvalidData => "corrupt".to_owned(),
-            Err(error) => format!("unreadable: {error}"),
-        };
-        damaged += &format!("\n  archive/{} is {defect}", file.name.escape_debug());
+        if let Err(error) = image.attachment(file).await {
+            damaged.push((file.name.clone(), error));
+        }
     }
 
     if damaged.is_empty() {
         return Ok(files.len());
     }
-    Err(Failure::refused(format!(
-        "the audit failed: {} has damaged files, so no cluster can be recovered from it:{damaged}\nCopy them from a node or another \
-             backup, or take a new backup",
-        path.display()
-    )))
+    Err(Error::DamagedFiles {
+        disk: path,
+        files: damaged,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use causes::{Explain as _, Kind};
+
+    use super::*;
+
+    #[test]
+    fn a_damaged_chunk_fails_the_audit_and_reaches_no_visitor() {
+        let data = tempfile::tempdir().expect("a directory");
+        let cluster = config::Cluster::shipped();
+        let rules = ledger::state::rules_version::NEWEST;
+        let founding = admin::fixed_settings::found(data.path(), &cluster, rules, true, None);
+        let mut reader = Reader::new(founding.expect("founded").genesis).expect("a scratch file");
+
+        let mut visit =
+            |step: &Step<'_>| -> Result<(), Error> { panic!("entry {} was replayed", step.index) };
+        let error = reader
+            .take(b"not a chunk", false, &mut visit)
+            .expect_err("damaged");
+
+        assert!(matches!(error, Error::DamagedChunk { number: 0, .. }));
+        assert_eq!(error.kind(), Kind::Refused);
+        assert_eq!(reader.bytes, 0);
+    }
 }
