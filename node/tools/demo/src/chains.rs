@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use causes::{Failure, printed};
+use causes::{Command, Failure, message};
 use protocol::request::cluster::Blocks;
 use protocol::response::books::audit::Block;
 use session::Session;
@@ -50,10 +50,10 @@ pub(super) async fn compare(client: &Session) -> Result<Chain, Failure> {
             .map(|chain| chain.iter().filter(|block| block.certified).count())
             .collect();
         if !poll.again().await {
-            return Err(Failure::unavailable(format!(
+            return Err(Failure::unavailable(message!(
                 "of {longest} blocks only {far:?} are certified on the nodes after {} s; `{status}` shows more",
-                TIMEOUT.as_secs(),
-                status = printed("status")
+                TIMEOUT.as_secs();
+                status = Command::new("status")
             )));
         }
         waiting.on(format!(

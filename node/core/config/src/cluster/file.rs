@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use causes::{Accepted, Cause, printed};
+use causes::{Accepted, Cause, Command};
 use ledger::PublicKey;
 use ledger::crypto::jws::base64url_decode;
 use serde::Deserialize;
@@ -281,7 +281,7 @@ impl Located<'_> {
                 let key = base64url_decode(text.get_ref()).and_then(|bytes| bytes.try_into().ok());
                 let expected = format!(
                     "expected a public key as `{}` prints it (x): 43 characters of base64url",
-                    printed("keys")
+                    Command::new("keys")
                 );
                 let key = key.ok_or_else(|| invalid(text, "public_key", &expected))?;
                 tls.pinned.insert(id, PublicKey(key));

@@ -350,7 +350,8 @@ impl Cluster {
 
 impl causes::Explain for ConfigError {
     fn explain(&self) -> causes::Failure {
-        causes::Failure::usage(self.to_string())
+        let text = causes::Message::from(self.to_string());
+        causes::Failure::usage(text.mentioning(&causes::Command::new("keys")))
     }
 }
 

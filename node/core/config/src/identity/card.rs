@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use causes::printed;
+use causes::{Command, Message};
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::{base64url, base64url_decode};
@@ -111,7 +111,11 @@ impl Card {
     ///
     /// # Errors
     /// Returns a description of the error in the card.
-    pub fn parse(text: &str) -> Result<SignedCard, String> {
+    pub fn parse(text: &str) -> Result<SignedCard, Message> {
+        Card::parse_text(text).map_err(|why| Message::from(why).mentioning(&Command::new("keys card")))
+    }
+
+    fn parse_text(text: &str) -> Result<SignedCard, String> {
         let text = text.trim_start_matches('\u{feff}');
         // A parser's message could quote the secret.
         if text
@@ -120,11 +124,11 @@ impl Card {
         {
             return Err(format!(
                 "this is a secret key, not a card; keep it on its machine, and send what `{}` prints",
-                printed("keys card")
+                Command::new("keys card")
             ));
         }
         let json: CardJson = serde_json::from_str(text)
-            .map_err(|error| format!("not a card as `{}` prints it: {error}", printed("keys card")))?;
+            .map_err(|error| format!("not a card as `{}` prints it: {error}", Command::new("keys card")))?;
         if json.format != FORMAT {
             return Err(format!("format is {:?}, expected {FORMAT:?}", json.format));
         }
@@ -155,7 +159,7 @@ impl Card {
         {
             return Err(format!(
                 "the card was changed after it was signed; its party makes a new one with `{}`",
-                printed("keys card")
+                Command::new("keys card")
             ));
         }
         let certificate = json

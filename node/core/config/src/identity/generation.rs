@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use causes::printed;
+use causes::{Command, message};
 use ledger::log::generation::{Lineage, Recovery};
 use ledger::{Genesis, NodeId, PublicKey};
 use serde::{Deserialize, Serialize};
@@ -86,11 +86,9 @@ fn load(data: &Path, genesis: &Genesis) -> Result<Option<GenerationJson>, Identi
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         text => text.map_err(|error| IdentityError::file(&path, error))?,
     };
-    let invalid = |why: &dyn std::fmt::Display| {
-        IdentityError::file(
-            &path,
-            format!("{why}; copy the one that `{}` wrote", printed("recover")),
-        )
+    let invalid = |why: &dyn std::fmt::Display| IdentityError::Advised {
+        path: path.clone(),
+        what: message!("{why}; copy the one that `{recover}` wrote"; recover = Command::new("recover")),
     };
     let json: GenerationJson = serde_json::from_str(&text).map_err(|error| invalid(&error))?;
     json.check(genesis).map(Some).map_err(|why| invalid(&why))

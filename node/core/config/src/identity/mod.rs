@@ -29,7 +29,7 @@ mod time_zone;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use causes::{Command, printed};
+use causes::{Command, Explain, Failure, Message, message};
 use ed25519_dalek::SigningKey;
 use ledger::crypto::jws::thumbprint;
 use ledger::{Genesis, PublicKey, Timestamp};
@@ -67,10 +67,10 @@ pub struct Identity {
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// The genesis file is missing.
-    #[error("{}: no such file; check the working directory, or copy it from a node of the cluster. Only a new cluster needs `{}`", .0.display(), printed("keys init"))]
+    #[error("{}: no such file; check the working directory, or copy it from a node of the cluster. Only a new cluster needs `{}`", .0.display(), Command::new("keys init"))]
     NoGenesis(PathBuf),
     /// The peers' key file is missing.
-    #[error("{}: no such file; copy it from another node of the cluster: all have the same (`{}` made it)", .0.display(), printed("keys init"))]
+    #[error("{}: no such file; copy it from another node of the cluster: all have the same (`{}` made it)", .0.display(), Command::new("keys init"))]
     NoPeersKey(PathBuf),
     /// A file can't be read, written or parsed.
     #[error("{}: {what}", path.display())]
@@ -79,6 +79,14 @@ pub enum IdentityError {
         path: PathBuf,
         /// A description of the error.
         what: String,
+    },
+    /// A file or a folder is wrong, and a command helps.
+    #[error("{}: {what}", path.display())]
+    Advised {
+        /// The path of the file or folder.
+        path: PathBuf,
+        /// A description of the error, with that command.
+        what: Message,
     },
     /// A secret key file is readable by other users.
     #[error("{}: others can read this key (mode {mode:o}); run: chmod 600 {}", path.display(), path.display())]
@@ -314,13 +322,11 @@ pub fn backup_manifest_path(dir: &Path) -> PathBuf {
 /// state.
 fn refuse_backup(dir: &Path) -> Result<(), IdentityError> {
     if backup_manifest_path(dir).exists() {
-        Err(IdentityError::file(
-            dir,
-            format!(
-                "this is a backup; restore it with `{}`",
-                Command::new("recover").option("from", dir.display()).printed()
-            ),
-        ))
+        let recover = Command::new("recover").option("from", dir.display());
+        Err(IdentityError::Advised {
+            path: dir.to_owned(),
+            what: message!("this is a backup; restore it with `{recover}`"; recover = recover),
+        })
     } else {
         Ok(())
     }
@@ -376,9 +382,16 @@ fn wrong_key(path: PathBuf, role: String, found: &SigningKey, expected: &PublicK
     }
 }
 
-impl causes::Explain for IdentityError {
-    fn explain(&self) -> causes::Failure {
-        causes::Failure::usage(self.to_string())
+impl Explain for IdentityError {
+    fn explain(&self) -> Failure {
+        let text = Message::from(self.to_string());
+        Failure::usage(match self {
+            Self::NoGenesis(_) | Self::NoPeersKey(_) => text.mentioning(&Command::new("keys init")),
+            Self::Advised { what, .. } => text.mentioning(what),
+            // It may be the client's error about a key file.
+            Self::File { .. } => gridseal_client::with_own_advice(text),
+            _ => text,
+        })
     }
 }
 

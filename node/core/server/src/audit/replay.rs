@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;
 
+use causes::{Explain, Failure, Message, message};
 use ledger::state::archive::EvictionPolicy;
 use ledger::{Applied, Digest, Entry, Genesis, Ledger, NodeId, Outcome, Refusal};
 use raft::Payload;
@@ -22,7 +23,7 @@ use crate::community::RunError;
 pub enum AuditError {
     /// The log is not the one that led to the certificates.
     #[error("{0}")]
-    Mismatch(String),
+    Mismatch(Message),
     /// The log can't be audited by this build, or the scratch file failed.
     #[error(transparent)]
     Io(#[from] io::Error),
@@ -163,7 +164,7 @@ impl Replay {
     pub fn finish(self, claimed: &[(u64, Digest)]) -> Result<Report, AuditError> {
         self.check_claims(claimed)?;
         super::runs::check(&self.ledger, &self.spill).map_err(|error| match error {
-            RunError::CannotBill(what) => AuditError::Mismatch(what.printed()),
+            RunError::CannotBill(what) => AuditError::Mismatch(what),
             other => io::Error::other(other).into(),
         })?;
         Ok(Report {
@@ -175,7 +176,7 @@ impl Replay {
     /// Checks that the replay has certified these blocks.
     pub fn check_claims(&self, claimed: &[(u64, Digest)]) -> Result<(), AuditError> {
         if self.ledger.genesis().is_none() {
-            return Err(AuditError::Mismatch("the log has no genesis".to_owned()));
+            return Err(AuditError::Mismatch("the log has no genesis".into()));
         }
         for (index, digest) in claimed {
             match self.ledger.block(*index) {
@@ -309,14 +310,14 @@ impl Replay {
 }
 
 fn mismatch(index: u64, what: impl std::fmt::Display) -> AuditError {
-    AuditError::Mismatch(format!("log entry {index} {what}"))
+    AuditError::Mismatch(format!("log entry {index} {what}").into())
 }
 
-impl causes::Explain for AuditError {
-    fn explain(&self) -> causes::Failure {
+impl Explain for AuditError {
+    fn explain(&self) -> Failure {
         match self {
-            AuditError::Mismatch(what) => causes::Failure::refused(format!("the audit failed: {what}")),
-            AuditError::Io(error) => causes::Failure::usage(error.to_string()),
+            AuditError::Mismatch(what) => Failure::refused(message!("the audit failed: {what}"; what = what)),
+            AuditError::Io(error) => Failure::usage(error.to_string()),
         }
     }
 }

@@ -11,7 +11,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use admin::members::orders;
-use causes::Failure;
+use causes::{Failure, Message, message};
 use formatting::{decimal, thousands};
 use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
@@ -191,7 +191,7 @@ pub(super) async fn import(
 }
 
 /// Runs a command that must succeed, and returns its standard output. An error calls it `what`.
-pub(super) async fn output_of(mut command: Command, what: &str) -> Result<String, Failure> {
+pub(super) async fn output_of(mut command: Command, what: impl Into<Message>) -> Result<String, Failure> {
     let output = command.stdin(Stdio::null()).kill_on_drop(true).output().await;
     let program = command.as_std().get_program().display();
     let output = output.map_err(|error| Failure::broken(format!("{program}: {error}")))?;
@@ -199,9 +199,10 @@ pub(super) async fn output_of(mut command: Command, what: &str) -> Result<String
     if !output.status.success() {
         let notes = String::from_utf8_lossy(&output.stderr);
         let last = notes.lines().last().unwrap_or_default();
-        return Err(Failure::broken(format!(
+        return Err(Failure::broken(message!(
             "{what} failed ({}): {last}",
-            output.status
+            output.status;
+            what = what.into()
         )));
     }
     Ok(String::from_utf8_lossy(output.stdout.trim_ascii()).into_owned())

@@ -8,7 +8,7 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write as _};
 use std::path::Path;
 
-use causes::Failure;
+use causes::{Failure, Message, message};
 use formatting::{decimal, thousands};
 use meters::EPOCH_SECONDS;
 use proofs::bill::MOST_EPOCHS;
@@ -201,14 +201,15 @@ async fn measure(
     archived(cluster).await?;
     let cpu_s = cluster.cpu_s()?.iter().sum::<f64>() - cpu_before;
 
-    let output: Value = serde_json::from_slice(output.as_bytes())
-        .map_err(|error| Failure::broken(format!("{} printed no JSON: {error}", named(line))))?;
+    let output: Value = serde_json::from_slice(output.as_bytes()).map_err(|error| {
+        Failure::broken(message!("{command} printed no JSON: {error}"; command = named(line)))
+    })?;
     for (field, value) in expected {
         if output[field] != *value {
-            return Err(Failure::broken(format!(
-                "{} reported {} as `{field}`; expected {value}",
-                named(line),
-                output[field]
+            return Err(Failure::broken(message!(
+                "{command} reported {} as `{field}`; expected {value}",
+                output[field];
+                command = named(line)
             )));
         }
     }
@@ -223,10 +224,10 @@ async fn measure(
 async fn gridseal(setup: &Setup, cluster: &Cluster, line: &str) -> Result<String, Failure> {
     let mut command = Command::new(&setup.program);
     command.args(line.split(' ')).current_dir(cluster.path(""));
-    output_of(command, &named(line)).await
+    output_of(command, named(line)).await
 }
 
 /// A command as an error names it.
-fn named(line: &str) -> String {
-    format!("`{}`", causes::Command::new(line).printed())
+fn named(line: &str) -> Message {
+    message!("`{command}`"; command = causes::Command::new(line))
 }

@@ -9,7 +9,7 @@ mod trader;
 
 use std::time::Duration;
 
-use causes::{Command, Failure, Kind};
+use causes::{Command, Failure, Kind, Message, message};
 use local_cluster::LiveSwitch;
 use server::fault_injection::{LiveCommand, LiveState};
 use session::Session;
@@ -130,11 +130,14 @@ impl<'a> Live<'a> {
         Ok(None)
     }
 
-    fn refuse(&self, why: &Failure) -> String {
-        let finding = format!("Live trading is not available: {}. {ADVICE}", why.message);
-        self.switch
-            .end(LiveState::Unavailable, &format!("{finding}: {}", remedy()));
-        format!("{finding}: {}", remedy().printed())
+    fn refuse(&self, why: &Failure) -> Message {
+        let refusal = message!(
+            "Live trading is not available: {why}. {ADVICE}: {remedy}";
+            why = why.message,
+            remedy = remedy(),
+        );
+        self.switch.end(LiveState::Unavailable, &refusal);
+        refusal
     }
 
     fn finish(&self) -> String {
