@@ -4,7 +4,8 @@
 //! belongs to the module that defines it. A `mod.rs` holds what its folder shares, so it may both use its
 //! children and be used by them. Tests and comments are ignored.
 //!
-//! Among the crates, Cargo forbids cycles. These tests add what a crate must not depend on.
+//! Among the crates, Cargo forbids cycles. These tests add that their folders form none either, what a crate
+//! must not depend on, and that the commands' libraries neither print nor remember.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
@@ -13,9 +14,21 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use regex::Regex;
+use serde_json::Value;
 
 /// A folder with more source files than this should be split.
 const MAX_FILES: usize = 22;
+
+/// The libraries of the commands. They return values, and leave the terminal to the program.
+const QUIET_LIBRARIES: [&str; 7] = [
+    "node/billing/certifier",
+    "node/billing/community-manager",
+    "node/billing/ppa",
+    "node/core/session",
+    "node/metering/upload",
+    "node/tools/admin",
+    "node/tools/history",
+];
 
 /// A module path without the leading `crate`.
 type ModulePath = Vec<String>;
@@ -66,6 +79,138 @@ fn no_crate_depends_on_the_libraries_of_a_higher_layer() {
             );
         }
     }
+}
+
+/// For each crate's folder, the folders of the crates that it depends on, without dev-dependencies.
+fn crate_dependencies() -> BTreeMap<PathBuf, Vec<PathBuf>> {
+    let output = Command::new(env!("CARGO"))
+        .args(["metadata", "--no-deps", "--format-version=1"])
+        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .output()
+        .expect("cargo runs");
+    let metadata: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+    let root = metadata["workspace_root"].as_str().expect("a root");
+    let relative = |path: &Value| Some(Path::new(path.as_str()?).strip_prefix(root).ok()?.to_owned());
+
+    let mut crates = BTreeMap::new();
+    for package in metadata["packages"].as_array().expect("packages") {
+        let manifest = relative(&package["manifest_path"]).expect("a manifest");
+        let dependencies = package["dependencies"].as_array().expect("dependencies");
+        let built_in = dependencies
+            .iter()
+            .filter(|dependency| dependency["kind"] != "dev");
+        let folders = built_in.filter_map(|dependency| relative(&dependency["path"]));
+        crates.insert(manifest.parent().expect("a folder").to_owned(), folders.collect());
+    }
+    crates
+}
+
+/// The layer of the crate in this folder, such as `node/core` or `sim`.
+fn layer(folder: &Path) -> String {
+    let depth = if folder.starts_with("node") { 2 } else { 1 };
+    PathBuf::from_iter(folder.iter().take(depth))
+        .display()
+        .to_string()
+}
+
+#[test]
+fn the_folders_of_crates_form_no_cycle_and_support_needs_no_other() {
+    let mut layers = Graph::new();
+    for (user, used) in crate_dependencies() {
+        for other in used.iter().filter(|used| layer(used) != layer(&user)) {
+            let edges = layers.entry(layer(&user)).or_default();
+            edges.insert(layer(other), format!("{} on {}", user.display(), other.display()));
+        }
+    }
+
+    assert!(layers["node/core"].contains_key("node/support"), "{layers:?}");
+    assert_eq!(layers.get("node/support"), None);
+    assert_eq!(shortest_cycle(&layers), None);
+}
+
+#[test]
+fn no_library_of_a_command_depends_on_the_terminal() {
+    let crates = crate_dependencies();
+    for library in QUIET_LIBRARIES {
+        let mut open = vec![Path::new(library)];
+        let mut reached = BTreeSet::new();
+        while let Some(folder) = open.pop() {
+            if reached.insert(folder) {
+                open.extend(crates[folder].iter().map(PathBuf::as_path));
+            }
+        }
+
+        assert!(reached.contains(Path::new("node/support/causes")), "{library}");
+        assert!(!reached.contains(Path::new("node/support/terminal")), "{library}");
+    }
+}
+
+/// The lines of product code in these crates that match a pattern, each with its file.
+fn lines_matching(crates: &[&str], pattern: &str) -> Vec<(PathBuf, String)> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let pattern = Regex::new(pattern).expect("a valid pattern");
+    let mut files = Vec::new();
+    for folder in crates {
+        list_sources(&root.join(folder), &mut files);
+    }
+
+    let mut found = Vec::new();
+    for file in files {
+        let text = fs::read_to_string(&file).expect("a file");
+        let name = file.strip_prefix(root).expect("below the root");
+        let matching = product_lines(&text).filter(|(_, line)| pattern.is_match(line));
+        found.extend(matching.map(|(_, line)| (name.to_owned(), line.trim().to_owned())));
+    }
+    found
+}
+
+#[test]
+fn the_libraries_of_commands_neither_print_nor_exit() {
+    const PRINTING: &str = r"\b(e?print(ln)?!|(outln|errln)!|std(out|err)\(\)|process::exit|ExitCode)";
+
+    assert_ne!(lines_matching(&["node/src"], PRINTING), []);
+    assert_eq!(lines_matching(&QUIET_LIBRARIES, PRINTING), []);
+}
+
+/// A `Failure` is an error in words. Only the explanation of an error enum makes one.
+#[test]
+fn the_libraries_of_commands_return_errors_of_their_own() {
+    let uses = lines_matching(&QUIET_LIBRARIES, r"\bFailure\b");
+    let (explanations, others): (Vec<_>, Vec<_>) =
+        uses.into_iter().partition(|(file, _)| file.ends_with("error.rs"));
+
+    assert_eq!(others, []);
+    for library in QUIET_LIBRARIES {
+        assert!(
+            explanations.iter().any(|(file, _)| file.starts_with(library)),
+            "{library}"
+        );
+    }
+}
+
+#[test]
+fn no_library_keeps_a_setting_of_one_command() {
+    let mut libraries = Vec::from(QUIET_LIBRARIES);
+    libraries.extend([
+        "node/core/client",
+        "node/core/config",
+        "node/support/causes",
+        "node/support/reporter",
+    ]);
+    let statics = lines_matching(
+        &libraries,
+        r"\bstatic (mut |[A-Z_]+:.*(Once|Atomic|Mutex|RwLock|Cell))",
+    );
+
+    // It has the documented default of new clients.
+    let files = Vec::from_iter(statics.iter().filter_map(|(file, _)| file.to_str()));
+    assert_eq!(files, ["node/core/client/src/connector/process_default.rs"]);
+
+    let setters = lines_matching(&["node", "sim"], r"\b(trust_ca_file|accept_plain_text)\(");
+    assert!(
+        setters.iter().all(|(_, line)| line.starts_with("pub fn ")),
+        "{setters:?}"
+    );
 }
 
 /// A re-exported crate would give each of its items a second path, and hide who depends on it.
