@@ -44,7 +44,7 @@ use std::io::Read;
 pub use base::advice::Syntax;
 pub use base::decision::{Assumption, Reason};
 pub use base::energy::{EPOCH_SECONDS, Flow, Unit};
-pub use base::error::{Error, Problem};
+pub use base::error::{Error, Problem, with_own_advice};
 pub use base::number::DecimalMark;
 pub use base::timestamp::{DateOrder, IntervalLabel};
 pub use base::zone::{iana_zone, named as named_zone};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use causes::printed;
+use causes::Command;
 use serde::{Deserialize, Serialize};
 
 use crate::base::advice::Syntax;
@@ -188,7 +188,7 @@ impl Layout {
             return Error::Unreadable(format!(
                 "line {line}: strict reading needs a layout for this table. Save one with `{}`, \
                  check it, and pass it with --layout, or as layout = \"layout.toml\" in a community's `files`",
-                printed("import --save-layout layout.toml FILE")
+                Command::new("import --save-layout layout.toml FILE")
             ));
         };
         let new = found
@@ -214,7 +214,7 @@ pub(crate) fn changed(line: u64, how: &str) -> Error {
         line,
         format!(
             "the file has changed shape: {how}. If that is right, save a new layout with `{}`",
-            printed("import --save-layout")
+            Command::new("import --save-layout")
         ),
     )
 }

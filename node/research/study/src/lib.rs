@@ -109,7 +109,7 @@ impl Error {
 
 impl causes::Explain for Error {
     fn explain(&self) -> causes::Failure {
-        causes::Failure::usage(self.to_string())
+        causes::Failure::usage(meters::with_own_advice(self.to_string()))
     }
 }
 

@@ -1,5 +1,7 @@
 //! Errors for a whole file, and for single rows.
 
+use causes::{Command, Explain, Failure, Message};
+
 use crate::base::advice::{Advice, Syntax};
 use crate::base::decision::Point;
 
@@ -71,6 +73,18 @@ pub enum Error {
     /// [`Error::Ask`].
     #[error("{}", .0.finding)]
     Question(Box<Question>),
+}
+
+impl Explain for Error {
+    fn explain(&self) -> Failure {
+        Failure::usage(with_own_advice(self.to_string()))
+    }
+}
+
+/// Declares the fixed commands that this crate's texts may have, so that a program can complete them.
+pub fn with_own_advice(text: impl Into<Message>) -> Message {
+    let advised = ["import --save-layout", "import --save-layout layout.toml FILE"].map(Command::new);
+    text.into().mentioning(advised.as_slice())
 }
 
 /// What only the user can tell, and where a layout would say it.

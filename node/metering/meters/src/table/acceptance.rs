@@ -3,7 +3,7 @@
 //! See "What a file states wins" in `docs/reference/meter-files.md`, and "Saved layouts and strict reading"
 //! in `docs/reference/layouts.md`.
 
-use causes::printed;
+use causes::Command;
 
 use crate::base::decision::{Assumption, Reason, Strict};
 use crate::base::error::Error;
@@ -24,7 +24,7 @@ pub(super) fn check_step_change(given: &Layout, report: &mut Report) -> Result<(
     let finding = format!("line {line}: either {}, or rows have been lost", guess.what);
     let condition = format!(
         "If it changes, split the file there, or read it by a layout from `{}`. If rows are missing",
-        printed("import --save-layout")
+        Command::new("import --save-layout")
     );
     Err(Error::ask(guess.point, finding, guess.advice).provided(condition))
 }
@@ -54,6 +54,6 @@ pub(super) fn check_strictly(
         "the layout doesn't say that {}, and strict reading doesn't guess. If that is right, save a new layout with `{import}`; otherwise use {}",
         guess.what,
         guess.advice.render(given.syntax),
-        import = printed("import --save-layout")
+        import = Command::new("import --save-layout")
     )))
 }
