@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use causes::Command;
+use causes::{Command, Message, message};
 use formatting::{abridged_list, thousands};
 use import::Window;
 use session::seal_right;
@@ -30,17 +30,17 @@ impl LateMeters {
     }
 
     /// Says how to avoid sealing these epochs twice. `None` if they are few.
-    pub(crate) fn advice(&self) -> Option<String> {
+    pub(crate) fn advice(&self) -> Option<Message> {
         if self.epochs.len() <= WEEK {
             return None;
         }
 
-        Some(format!(
+        Some(message!(
             "note: {} quarter-hours had been sealed without {}, so they had to be corrected. It is faster, and takes less disk space, to \
-             seal once: give all files to one import with --seal, or import them without it and then {}",
+             seal once: give all files to one import with --seal, or import them without it and then {seal}",
             thousands(self.epochs.len() as i128),
-            abridged_list(self.meters.iter(), MAX_NAMED),
-            seal_right::how_to_seal(true, *self.epochs.first()?, *self.epochs.last()?, EPOCH_MS).printed()
+            abridged_list(self.meters.iter(), MAX_NAMED);
+            seal = seal_right::how_to_seal(true, *self.epochs.first()?, *self.epochs.last()?, EPOCH_MS)
         ))
     }
 }
@@ -65,17 +65,17 @@ pub(crate) fn labels(window: &Window) -> String {
 }
 
 /// Says that an import doesn't replace all that these meters had. `None` without any meter.
-pub(crate) fn remaining_values(meters: &BTreeSet<Arc<str>>) -> Option<String> {
+pub(crate) fn remaining_values(meters: &BTreeSet<Arc<str>>) -> Option<Message> {
     let first = meters.first()?;
     let clear = Command::new("import")
         .option("clear", if meters.len() == 1 { first } else { "METER" })
         .option("from", "DAY")
         .option("to", "DAY")
-        .option("zone", "ZONE")
-        .printed();
-    Some(format!(
+        .option("zone", "ZONE");
+    Some(message!(
         "note: {} had other values, and those outside these files remain. If an earlier import was wrong, run `{clear}` \
          for its whole period, and then import all right files of that period",
-        abridged_list(meters.iter(), MAX_NAMED)
+        abridged_list(meters.iter(), MAX_NAMED);
+        clear = clear
     ))
 }

@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use causes::Failure;
-use formatting::thousands;
 use gridseal_client::ApiRequest;
 use import::{Change, Window};
 use ledger::model::allowance::Allowance;
@@ -13,6 +11,8 @@ use protocol::request::access::Withdraw;
 use protocol::response::Hex;
 use session::Session;
 use session::idempotency::random_key;
+
+use crate::Error;
 
 /// A batch that waits for consent.
 pub struct Waiting {
@@ -26,13 +26,13 @@ pub struct Remainder(BTreeMap<Arc<str>, Allowance>);
 
 impl Remainder {
     /// Counts a window's changes.
-    pub fn add(&mut self, window: &Window, changes: &[Change<'_>]) -> Result<(), Failure> {
+    pub fn add(&mut self, window: &Window, changes: &[Change<'_>]) -> Result<(), Error> {
         for change in changes {
             let meter = &window.meters[change.entry.meter];
             let (Ok(id), Ok(epoch)) = (meter.parse(), Epoch::new(change.entry.epoch)) else {
-                return Err(Failure::usage(format!(
-                    "meter {meter:?} has an id or a date that the ledger doesn't accept"
-                )));
+                return Err(Error::InvalidIdOrDate {
+                    meter: Arc::clone(meter),
+                });
             };
             let sums = self
                 .0
@@ -43,27 +43,26 @@ impl Remainder {
         Ok(())
     }
 
-    /// Replaces the waiting batch with one request for the whole remainder, and says what to do next. `None`
-    /// if the batch stays, because it is all that remains or the cluster has rules 2.
-    pub async fn request(self, client: &Session, batch: &Waiting) -> Result<Option<String>, Failure> {
+    /// Replaces the waiting batch with one request for the whole remainder, and then stops the import with
+    /// [`Error::RemainderRequested`]. The batch stays if it is all that remains, or the cluster has rules 2.
+    pub async fn request(self, session: &Session, batch: &Waiting) -> Result<(), Error> {
         let count: u64 = self.0.values().map(|sums| sums.count).sum();
         if count <= batch.values as u64 {
-            return Ok(None);
+            return Ok(());
         }
         let allowances = self.0.into_values().collect();
-        let answer = client.submit(&Action::AllowValues { allowances }).await?;
+        let answer = session.submit(&Action::AllowValues { allowances }).await?;
         if answer.code() == "rules_too_old" {
-            return Ok(None);
+            return Ok(());
         }
-        let state = answer.pending().unwrap_or_else(|| "granted".into()).printed();
+        let waiting = answer.pending();
         answer.ok("the request to book old values")?;
         // If this is refused, the batch was approved in the meantime.
         let withdrawal = ApiRequest::of(&Withdraw::new(batch.digest)).with_key(random_key()?);
-        client.call(0, &withdrawal).await?;
-        Ok(Some(format!(
-            "{} values were not booked, because some are older than the correction window. One request for all of them is {state}. \
-             Then run this import again, within 30 days",
-            thousands(count.into())
-        )))
+        session.call(0, &withdrawal).await?;
+        Err(Error::RemainderRequested {
+            values: count,
+            waiting,
+        })
     }
 }

@@ -3,36 +3,34 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use causes::{Failure, printed};
 use meters::Clock;
 use protocol::response::books::epoch::EpochSummary;
 use session::Session;
 use session::poll::Poll;
 use session::sealing::EpochList;
 
+use crate::Error;
+
 const PAUSE: Duration = Duration::from_millis(250);
 /// How long to wait while the cluster certifies none of them.
 const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Shows the progress, and fails if none of the epochs is certified for two minutes.
-pub async fn wait(client: &Session, mut epochs: BTreeSet<u64>, clock: &Clock) -> Result<(), Failure> {
-    remove_certified(client, &mut epochs).await?;
-    let progress = client
+/// Reports the progress, and fails if none of the epochs is certified for two minutes.
+pub async fn wait(session: &Session, mut epochs: BTreeSet<u64>, clock: &Clock) -> Result<(), Error> {
+    remove_certified(session, &mut epochs).await?;
+    let progress = session
         .reporter()
         .progress("quarter-hours certified", epochs.len() as u64);
     let mut poll = Poll::new(PAUSE, STALL_TIMEOUT);
     while let Some(first) = epochs.first() {
         if !poll.again().await {
-            return Err(Failure::unavailable(format!(
-                "the values are booked, but {} quarter-hours from {} on are not certified. `{status}` shows held assets and \
-                 missing nodes; run this import again to go on waiting",
-                epochs.len(),
-                clock.moment(*first),
-                status = printed("status")
-            )));
+            return Err(Error::Uncertified {
+                epochs: epochs.len(),
+                from: clock.moment(*first),
+            });
         }
         let before = epochs.len();
-        remove_certified(client, &mut epochs).await?;
+        remove_certified(session, &mut epochs).await?;
         if epochs.len() < before {
             progress.add((before - epochs.len()) as u64);
             poll = Poll::new(PAUSE, STALL_TIMEOUT);
@@ -42,8 +40,8 @@ pub async fn wait(client: &Session, mut epochs: BTreeSet<u64>, clock: &Clock) ->
     Ok(())
 }
 
-async fn remove_certified(client: &Session, epochs: &mut BTreeSet<u64>) -> Result<(), Failure> {
-    let list = EpochList::read(client, &Vec::from_iter(epochs.iter().copied())).await?;
+async fn remove_certified(session: &Session, epochs: &mut BTreeSet<u64>) -> Result<(), Error> {
+    let list = EpochList::read(session, &Vec::from_iter(epochs.iter().copied())).await?;
     for listed in list.used.iter().filter(|listed| is_certified(listed)) {
         epochs.remove(&listed.epoch);
     }

@@ -5,7 +5,7 @@ use std::fmt;
 use formatting::kwh;
 
 /// The watt-hours of all meters.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub struct Energy {
     drawn: i128,
     fed_in: i128,

@@ -7,7 +7,6 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use causes::Failure;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gridseal_client::ApiRequest;
 use import::{Entry, Stored, Window, tidy};
@@ -18,7 +17,8 @@ use protocol::request::metering::LastReading;
 use protocol::response::books::statement::{Booking, MeteredEpoch};
 use session::Session;
 use session::sealing::EpochList;
-use terminal::text;
+
+use crate::Error;
 
 /// Requests at once.
 const AT_ONCE: usize = 8;
@@ -35,7 +35,7 @@ type Cell = (u64, usize);
 
 /// Reads the ledger for one window.
 pub struct Lookup<'a> {
-    client: &'a Session,
+    session: &'a Session,
     window: &'a Window,
     /// The places of the window's meters.
     places: BTreeMap<&'a str, usize>,
@@ -70,11 +70,11 @@ pub fn batches(mut entries: &[Entry]) -> impl Iterator<Item = &[Entry]> {
 
 impl<'a> Lookup<'a> {
     /// Finds out which of the window's epochs and meters have statements.
-    pub async fn new(client: &'a Session, window: &'a Window) -> Result<Self, Failure> {
+    pub async fn new(session: &'a Session, window: &'a Window) -> Result<Self, Error> {
         let epochs = window.entries.chunk_by(|one, other| one.epoch == other.epoch);
-        let list = EpochList::read(client, &Vec::from_iter(epochs.map(|entries| entries[0].epoch))).await?;
+        let list = EpochList::read(session, &Vec::from_iter(epochs.map(|entries| entries[0].epoch))).await?;
         let mut lookup = Self {
-            client,
+            session,
             window,
             places: window.meters.iter().map(|id| &**id).zip(0..).collect(),
             used: list.used.iter().map(|listed| listed.epoch).collect(),
@@ -100,7 +100,7 @@ impl<'a> Lookup<'a> {
     }
 
     /// The totals for one of the [`batches`]. Cells without any may be missing.
-    pub async fn totals(&self, entries: &[Entry]) -> Result<BTreeMap<Cell, Stored>, Failure> {
+    pub async fn totals(&self, entries: &[Entry]) -> Result<BTreeMap<Cell, Stored>, Error> {
         let wanted = entries.iter().filter(|entry| self.may_be_known(entry));
         let mut groups = BTreeMap::<usize, Vec<Cell>>::new();
         for entry in wanted {
@@ -121,7 +121,7 @@ impl<'a> Lookup<'a> {
     }
 
     /// Reads at least the first epoch of these ascending cells, and returns how many cells are done.
-    async fn read_some(&self, cells: &[Cell], totals: &mut BTreeMap<Cell, Stored>) -> Result<usize, Failure> {
+    async fn read_some(&self, cells: &[Cell], totals: &mut BTreeMap<Cell, Stored>) -> Result<usize, Error> {
         let up_to = |last: u64| cells.partition_point(|(epoch, _)| *epoch <= last);
         let found = self.read_together(cells).await?;
         let Some(last) = found.last() else {
@@ -132,10 +132,7 @@ impl<'a> Lookup<'a> {
         } in &found
         {
             for amount in statements {
-                let meter = self
-                    .places
-                    .get(&*amount.meter)
-                    .ok_or_else(|| unasked("a meter"))?;
+                let meter = self.places.get(&*amount.meter).ok_or(Error::UnaskedMeter)?;
                 let stored = totals.entry((*epoch, *meter)).or_default();
                 stored.add(&amount.label, amount.drawn, amount.co2eq);
             }
@@ -144,7 +141,7 @@ impl<'a> Lookup<'a> {
     }
 
     /// The statements of as many of the first epochs as fit into a response.
-    async fn read_together(&self, cells: &[Cell]) -> Result<Vec<MeteredEpoch>, Failure> {
+    async fn read_together(&self, cells: &[Cell]) -> Result<Vec<MeteredEpoch>, Error> {
         let (mut epochs, meters): (Vec<u64>, BTreeSet<usize>) = cells.iter().copied().unzip();
         epochs.dedup();
         let meters: Vec<String> = meters
@@ -157,16 +154,12 @@ impl<'a> Lookup<'a> {
         if request.epochs.starts_with(&covered) {
             Ok(found)
         } else {
-            Err(unasked("a sequence of epochs"))
+            Err(Error::UnaskedEpochs)
         }
     }
 
     /// Reads each cell's journal, and returns their number.
-    async fn read_singly(
-        &self,
-        cells: &[Cell],
-        totals: &mut BTreeMap<Cell, Stored>,
-    ) -> Result<usize, Failure> {
+    async fn read_singly(&self, cells: &[Cell], totals: &mut BTreeMap<Cell, Stored>) -> Result<usize, Error> {
         let read = |(epoch, meter): Cell| self.read_journal(&self.window.meters[meter], epoch);
         let journals = stream::iter(cells.iter().copied())
             .map(read)
@@ -177,7 +170,7 @@ impl<'a> Lookup<'a> {
     }
 
     /// What one meter has in any epoch, according to its own journal.
-    pub async fn read_journal(&self, id: &str, epoch: u64) -> Result<Stored, Failure> {
+    pub async fn read_journal(&self, id: &str, epoch: u64) -> Result<Stored, Error> {
         let journal = self.ask(&Journal::new(id, epoch)).await?;
         let mut totals = Stored::default();
         for statement in journal.into_iter().flat_map(|journal| journal.statements) {
@@ -192,7 +185,7 @@ impl<'a> Lookup<'a> {
     }
 
     /// Whether the ledger has a register reading of a meter.
-    pub(crate) async fn has_reading(&self, id: &str) -> Result<bool, Failure> {
+    pub(crate) async fn has_reading(&self, id: &str) -> Result<bool, Error> {
         Ok(self.ask(&LastReading::new(id)).await?.flatten().is_some())
     }
 
@@ -200,7 +193,7 @@ impl<'a> Lookup<'a> {
         self.newest[entry.meter] >= Some(entry.epoch) && self.used.contains(&entry.epoch)
     }
 
-    async fn find_newest(&self, meter: usize, last: Option<u64>) -> Result<Option<u64>, Failure> {
+    async fn find_newest(&self, meter: usize, last: Option<u64>) -> Result<Option<u64>, Error> {
         let Some(last) = last else { return Ok(None) };
         let request = Course::new(&self.window.meters[meter]).before(last + 1).limit(1);
         let course = self.ask(&request).await?;
@@ -208,29 +201,22 @@ impl<'a> Lookup<'a> {
     }
 
     /// `None` if the asset is unknown.
-    async fn ask<R: Call>(&self, request: &R) -> Result<Option<R::Response>, Failure> {
+    async fn ask<R: Call>(&self, request: &R) -> Result<Option<R::Response>, Error> {
         // Try a local read first, which needs no round trip to the other nodes, and decode it directly from
         // the bytes.
         let ask = ApiRequest::of(request);
-        let node = (0..self.client.len()).find(|node| self.client.address(*node) == self.recent);
-        if let Ok(reply) = self.client.send(node.unwrap_or(0), &ask.clone().local()).await?
+        let node = (0..self.session.len()).find(|node| self.session.address(*node) == self.recent);
+        if let Ok(reply) = self.session.send(node.unwrap_or(0), &ask.clone().local()).await?
             && reply.is_ok()
         {
             return Ok(Some(reply.decode()?));
         }
-        let answer = self.client.call(0, &ask).await?;
+        let answer = self.session.call(0, &ask).await?;
         if answer.code() == "unknown_asset" {
             return Ok(None);
         }
         Ok(Some(answer.parse(R::NAME)?))
     }
-}
-
-fn unasked(what: &str) -> Failure {
-    Failure::broken(format!(
-        "{}: the response has {what} that the request didn't name",
-        Metered::NAME
-    ))
 }
 
 /// The meter that measured a statement, in the form of the window's ids.
@@ -244,13 +230,13 @@ fn metered_by(statement: &Booking) -> Option<Cow<'_, str>> {
 
 /// The meters that nobody has set up. Each takes a request.
 pub async fn new_meters<'m>(
-    client: &Session,
+    session: &Session,
     meters: impl Iterator<Item = &'m str>,
-) -> Result<Vec<&'m str>, Failure> {
+) -> Result<Vec<&'m str>, session::Error> {
     let check = |meter| async move {
-        let answer = client.call(0, &ApiRequest::of(&asset::Get::new(meter))).await?;
+        let answer = session.call(0, &ApiRequest::of(&asset::Get::new(meter))).await?;
         let is_new = answer.code() == "unknown_asset";
-        Ok::<_, Failure>(is_new.then_some(meter))
+        Ok::<_, session::Error>(is_new.then_some(meter))
     };
     let found: Vec<Option<&str>> = stream::iter(meters)
         .map(check)
@@ -258,20 +244,4 @@ pub async fn new_meters<'m>(
         .try_collect()
         .await?;
     Ok(found.into_iter().flatten().collect())
-}
-
-/// Names the meters that nobody has set up. An exchanged meter often has a new id, and its values then reach
-/// no contract.
-pub async fn note_new_meters(client: &Session, meters: impl Iterator<Item = &str>) -> Result<(), Failure> {
-    const CHECKED: usize = 2_000;
-    const NAMED: usize = 10;
-    let new = new_meters(client, meters.take(CHECKED)).await?;
-    if !new.is_empty() {
-        let more = if new.len() > NAMED { " and more" } else { "" };
-        text::note(&format!(
-            "new to the ledger, and so without a group or a contract: {}{more}. If a meter was exchanged, book its values under the old id",
-            new[..new.len().min(NAMED)].join(", ")
-        ));
-    }
-    Ok(())
 }

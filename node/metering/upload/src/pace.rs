@@ -3,10 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use causes::Failure;
 use gridseal_client::ApiRequest;
-use session::Session;
 use session::poll::Poll;
+use session::{Error, Session};
 
 /// The number of sealed but unarchived values above which the import pauses, to limit the nodes' memory.
 const MAX_VALUES: u64 = 200_000;
@@ -32,7 +31,7 @@ pub(crate) struct Pace {
 
 impl Pace {
     /// Counts an epoch that was sealed, and waits until there is room for more.
-    pub(crate) async fn sealed(&mut self, client: &Session, values: u64) -> Result<(), Failure> {
+    pub(crate) async fn sealed(&mut self, session: &Session, values: u64) -> Result<(), Error> {
         self.waiting.push_back(values);
         self.values += values;
         self.since_look += values;
@@ -42,7 +41,7 @@ impl Pace {
         self.since_look = 0;
         let mut poll = Poll::new(PAUSE, STALL_TIMEOUT);
         loop {
-            let archived = archived(client).await?;
+            let archived = archived(session).await?;
             if self.look(archived) {
                 poll = Poll::new(PAUSE, STALL_TIMEOUT);
             }
@@ -68,10 +67,10 @@ impl Pace {
 }
 
 /// Epochs in the archive of the node that has the fewest; `None` if no node says so.
-async fn archived(client: &Session) -> Result<Option<u64>, Failure> {
+async fn archived(session: &Session) -> Result<Option<u64>, Error> {
     let mut least = None;
     // Nodes that are down or cut off are skipped: they receive no entries, so their memory doesn't grow.
-    for reply in client
+    for reply in session
         .request_all(&ApiRequest::get("/metrics"))
         .await?
         .iter()

@@ -4,9 +4,10 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use causes::Failure;
 use meters::{Draft, Layout, Report, Value};
 use reporter::{Progress, Reporter};
+
+use crate::Error;
 
 const MEGABYTE: u64 = 1_000_000;
 /// The total file size from which progress is shown.
@@ -28,8 +29,11 @@ impl Reading {
         path: &Path,
         layout: &Layout,
         sink: &mut dyn FnMut(Value),
-    ) -> Result<Report, Failure> {
-        let failed = |error: meters::Error| Failure::usage(format!("{}: {error}", path.display()));
+    ) -> Result<Report, Error> {
+        let failed = |error: meters::Error| Error::Unreadable {
+            path: path.to_owned(),
+            error,
+        };
         let file = File::open(path).map_err(|error| failed(error.into()))?;
         let counted = Counted {
             file,
@@ -49,7 +53,7 @@ impl Reading {
 }
 
 /// Reads a file without a progress display.
-pub fn read(path: &Path, layout: &Layout, sink: &mut dyn FnMut(Value)) -> Result<Report, Failure> {
+pub fn read(path: &Path, layout: &Layout, sink: &mut dyn FnMut(Value)) -> Result<Report, Error> {
     Reading(None).read(path, layout, sink)
 }
 

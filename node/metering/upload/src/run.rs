@@ -8,7 +8,7 @@ use std::fmt;
 use std::mem::take;
 use std::ops::RangeInclusive;
 
-use ::causes::Failure;
+use causes::{Message, message};
 use formatting::thousands;
 use import::{Adjoining, Change, Counts, Entry, Findings, Overruled, Planner, Shares, Stored, Window};
 use protocol::request::cluster::Status;
@@ -16,7 +16,6 @@ use serde_json::json;
 use session::Session;
 use session::seal_right;
 use session::sealing::EpochList;
-use terminal::{causes, text};
 
 use crate::advice::{self, LateMeters};
 use crate::approval::Remainder;
@@ -25,9 +24,7 @@ use crate::energy::Energy;
 use crate::lookup::{Lookup, batches};
 use crate::sending::Sender;
 use crate::sources::Sources;
-use crate::{EPOCH_MS, wording};
-
-const NOTHING_BOOKED: &str = "nothing was booked";
+use crate::{EPOCH_MS, Error, Undone, wording};
 
 /// The numbers of imported values by outcome.
 #[derive(Debug)]
@@ -44,21 +41,25 @@ pub struct Booked {
     sealed: u64,
     /// The names of the causes that were found and accepted.
     accepted: BTreeSet<String>,
+    /// The energy of all values.
+    pub energy: Energy,
+    /// How to avoid sealing many epochs twice, if this import had to.
+    pub resealing_advice: Option<Message>,
 }
 
 impl Booked {
     /// How to get late values into the bills. `counts` has the number of imported values by epoch.
-    pub async fn sealing_advice(&self, client: &Session, counts: &Counts) -> Option<String> {
+    pub async fn sealing_advice(&self, session: &Session, counts: &Counts) -> Option<Message> {
         if self.late == 0 || self.sealed > 0 {
             return None;
         }
 
         let first = *counts.keys().next()?;
         let last = *counts.keys().next_back()?;
-        let remedy =
-            seal_right::how_to_seal(seal_right::may_seal(client).await, first, last, EPOCH_MS).printed();
-        Some(format!(
-            "note: bills include the late values after a new seal. If the nodes don't seal automatically, {remedy}"
+        let remedy = seal_right::how_to_seal(seal_right::may_seal(session).await, first, last, EPOCH_MS);
+        Some(message!(
+            "note: bills include the late values after a new seal. If the nodes don't seal automatically, {remedy}";
+            remedy = remedy
         ))
     }
 
@@ -72,6 +73,7 @@ impl Booked {
             late,
             sealed,
             ref accepted,
+            ..
         } = *self;
         let mut counts = json!({
             "booked": booked, "new": booked - corrected, "changed": corrected, "known": known, "late": late, "estimated": estimated,
@@ -112,16 +114,14 @@ impl fmt::Display for Booked {
 
 /// The files of one command on their way into a cluster.
 pub struct Booking<'a> {
-    /// A client of the cluster.
-    pub client: &'a Session,
+    /// The session with the cluster.
+    pub session: &'a Session,
     /// The files.
     pub sources: &'a Sources<'a>,
     /// The number of their values in each epoch.
     pub counts: &'a Counts,
     /// What they may replace.
     pub consent: &'a Consent,
-    /// Whether causes are also printed as JSON.
-    pub json: bool,
 }
 
 /// What planning has found so far.
@@ -133,29 +133,30 @@ struct Planning<'a> {
 
 impl<'a> Booking<'a> {
     /// Books the files' values, one range of epochs after the other.
-    pub async fn run(&self, seal: bool) -> Result<Booked, Failure> {
-        let Booking { client, sources, .. } = *self;
+    pub async fn run(&self, seal: bool) -> Result<Booked, Error> {
+        let Booking { session, sources, .. } = *self;
         let ranges = import::ranges(self.counts);
         let mut values_left = self.counts.values().sum();
-        let progress = self.client.reporter().progress("values", values_left);
-        let mut sender = Sender::new(client, &progress).await;
+        let reporter = session.reporter();
+        let progress = reporter.progress("values", values_left);
+        let mut sender = Sender::new(session, &progress).await;
 
         let is_flow_given = sources.layouts.iter().any(|layout| layout.options.flow.is_some());
         let mut planning = Planning {
             planner: Planner::new(
                 sources.files.conflicts,
                 is_flow_given,
-                rules_in_force(client).await?,
+                rules_in_force(session).await?,
             ),
             late_meters: LateMeters::default(),
         };
         let mut accepted = BTreeSet::new();
         let mut energy = Energy::default();
-        let mut printed_labels = String::new();
+        let mut noted_labels = String::new();
         for (place, epochs) in ranges.iter().enumerate() {
             let mut overruled = Overruled::default();
             let window = sources.load(epochs, &mut overruled)?;
-            let lookup = Lookup::new(client, &window).await?;
+            let lookup = Lookup::new(session, &window).await?;
             let (changes, names) = if place == 0 {
                 self.plan_first(&lookup, &window, &ranges[1..], &mut planning)
                     .await?
@@ -166,16 +167,18 @@ impl<'a> Booking<'a> {
             accepted.extend(names);
             planning.planner.known += window.repeated;
 
-            // Print the notes before booking, so that an interruption can't replace values silently.
+            // Report the notes before booking, so that an interruption can't replace values silently.
             let labels = advice::labels(&window);
-            if labels != printed_labels {
-                text::note(&labels);
-                printed_labels = labels;
+            if labels != noted_labels {
+                reporter.note(&labels);
+                noted_labels = labels;
             }
             let mut notes = wording::overruled(&overruled, sources.files.paths);
             notes.extend(wording::fates(&take(&mut planning.planner.fates)));
-            notes.extend(advice::remaining_values(&take(&mut planning.planner.differing)));
-            notes.iter().for_each(|line| text::note(line));
+            notes.iter().for_each(|line| reporter.note(line));
+            if let Some(advice) = advice::remaining_values(&take(&mut planning.planner.differing)) {
+                reporter.note(advice);
+            }
 
             let sent = if seal {
                 sender.book_and_seal(&window, &changes, &lookup.up_to_date).await
@@ -184,9 +187,7 @@ impl<'a> Booking<'a> {
             };
             if let Some(batch) = sender.waiting.get() {
                 let remainder = self.remainder(&ranges[place..], &mut planning).await?;
-                if let Some(message) = remainder.request(client, batch).await? {
-                    return Err(Failure::refused(message));
-                }
+                remainder.request(session, batch).await?;
             }
             sent?;
 
@@ -200,15 +201,13 @@ impl<'a> Booking<'a> {
         }
         progress.add(values_left);
         progress.finish();
-        text::note(&energy.to_string());
 
         // A community's import already takes all of its files together.
-        if seal
-            && sources.files.entries.is_none()
-            && let Some(advice) = planning.late_meters.advice()
-        {
-            text::note(&advice);
-        }
+        let resealing_advice = if seal && sources.files.entries.is_none() {
+            planning.late_meters.advice()
+        } else {
+            None
+        };
 
         let planner = planning.planner;
         Ok(Booked {
@@ -219,6 +218,8 @@ impl<'a> Booking<'a> {
             late: sender.late,
             sealed: sender.sealed,
             accepted,
+            energy,
+            resealing_advice,
         })
     }
 
@@ -230,10 +231,10 @@ impl<'a> Booking<'a> {
         window: &'w Window,
         later: &[RangeInclusive<u64>],
         planning: &mut Planning<'a>,
-    ) -> Result<(Vec<Change<'w>>, Vec<String>), Failure> {
+    ) -> Result<(Vec<Change<'w>>, Vec<String>), Error> {
         let mut shares = Shares::new(self.sources.files.conflicts, planning.planner.marks_flows);
         let changes = self
-            .plan(lookup, window, planning, Some(&mut shares), NOTHING_BOOKED)
+            .plan(lookup, window, planning, Some(&mut shares), &Undone::All)
             .await?;
 
         let mut ahead = planning.clone();
@@ -241,8 +242,8 @@ impl<'a> Booking<'a> {
         for epochs in later {
             if self.sources.has_partial_values || self.may_replace_values(epochs).await? {
                 let window = self.sources.load(epochs, &mut Overruled::default())?;
-                let lookup = Lookup::new(self.client, &window).await?;
-                self.plan(&lookup, &window, &mut ahead, Some(&mut shares), NOTHING_BOOKED)
+                let lookup = Lookup::new(self.session, &window).await?;
+                self.plan(&lookup, &window, &mut ahead, Some(&mut shares), &Undone::All)
                     .await?;
             }
         }
@@ -250,10 +251,15 @@ impl<'a> Booking<'a> {
             self.check_shares(&shares, lookup).await?;
         }
 
-        let accepted =
-            self.consent
-                .decide(ahead.planner.findings, self.sources, NOTHING_BOOKED, self.json)?;
-        causes::note_accepted(&accepted);
+        let accepted = self
+            .consent
+            .decide(ahead.planner.findings, self.sources, Undone::All)?;
+        for report in &accepted {
+            let note = format!("accepted {}: {}.", report.name, report.message);
+            self.session
+                .reporter()
+                .note(Message::from(note).mentioning(&report.mentions));
+        }
         Ok((changes, accepted.into_iter().map(|report| report.name).collect()))
     }
 
@@ -264,27 +270,27 @@ impl<'a> Booking<'a> {
         window: &'w Window,
         start: u64,
         planning: &mut Planning<'a>,
-    ) -> Result<(Vec<Change<'w>>, Vec<String>), Failure> {
-        let undone = format!("nothing from {} on was booked", self.sources.clock.moment(start));
+    ) -> Result<(Vec<Change<'w>>, Vec<String>), Error> {
+        let undone = Undone::From(self.sources.clock.moment(start));
         let changes = self.plan(lookup, window, planning, None, &undone).await?;
 
         let findings = take(&mut planning.planner.findings);
-        let accepted = self.consent.decide(findings, self.sources, &undone, self.json)?;
+        let accepted = self.consent.decide(findings, self.sources, undone)?;
         Ok((changes, accepted.into_iter().map(|report| report.name).collect()))
     }
 
     /// Whether the files' values of these epochs can meet others. If not, they needn't be read to be checked.
-    async fn may_replace_values(&self, epochs: &RangeInclusive<u64>) -> Result<bool, Failure> {
+    async fn may_replace_values(&self, epochs: &RangeInclusive<u64>) -> Result<bool, Error> {
         if self.sources.may_overlap {
             return Ok(true);
         }
 
         let epochs = Vec::from_iter(self.counts.range(epochs.clone()).map(|(epoch, _)| *epoch));
-        Ok(!EpochList::read(self.client, &epochs).await?.used.is_empty())
+        Ok(!EpochList::read(self.session, &epochs).await?.used.is_empty())
     }
 
     /// Refuses the import if it changes the sum of a part of the energy that was spread over a gap.
-    async fn check_shares(&self, shares: &Shares<'_>, lookup: &Lookup<'_>) -> Result<(), Failure> {
+    async fn check_shares(&self, shares: &Shares<'_>, lookup: &Lookup<'_>) -> Result<(), Error> {
         for change in shares.partial_changes() {
             let before = change.epochs.start.checked_sub(1);
             for epoch in before.into_iter().chain([change.epochs.end]) {
@@ -295,12 +301,13 @@ impl<'a> Booking<'a> {
                     Adjoining::ShareIfMeterHasReadings => lookup.has_reading(&change.meter).await?,
                 };
                 if is_share {
-                    return Err(wording::partial_change(
-                        &change,
-                        epoch,
-                        &self.sources.clock,
-                        NOTHING_BOOKED,
-                    ));
+                    return Err(Error::PartialChange {
+                        meter: change.meter,
+                        epochs: change.epochs,
+                        excess_wh: change.excess_wh,
+                        neighbour: epoch,
+                        clock: self.sources.clock.clone(),
+                    });
                 }
             }
         }
@@ -312,13 +319,13 @@ impl<'a> Booking<'a> {
         &self,
         ranges: &[RangeInclusive<u64>],
         planning: &mut Planning<'a>,
-    ) -> Result<Remainder, Failure> {
+    ) -> Result<Remainder, Error> {
         let mut remainder = Remainder::default();
         for epochs in ranges {
             let window = self.sources.load(epochs, &mut Overruled::default())?;
-            let lookup = Lookup::new(self.client, &window).await?;
+            let lookup = Lookup::new(self.session, &window).await?;
             let changes = self
-                .plan(&lookup, &window, planning, None, "the old values were not booked")
+                .plan(&lookup, &window, planning, None, &Undone::OldValues)
                 .await?;
             remainder.add(&window, &changes)?;
         }
@@ -332,8 +339,8 @@ impl<'a> Booking<'a> {
         window: &'w Window,
         planning: &mut Planning<'a>,
         mut shares: Option<&mut Shares<'_>>,
-        undone: &str,
-    ) -> Result<Vec<Change<'w>>, Failure> {
+        undone: &Undone,
+    ) -> Result<Vec<Change<'w>>, Error> {
         let mut changes = Vec::new();
         let nothing = Stored::default();
         for entries in batches(&window.entries) {
@@ -348,11 +355,12 @@ impl<'a> Booking<'a> {
 
                 let start = changes.len();
                 if let Err(question) = planning.planner.plan(window, cell, stored, &mut changes) {
-                    let time = self.sources.clock.moment(epoch);
-                    let (what, options) = wording::question(&question);
-                    return Err(Failure::usage(format!(
-                        "at {time}, meter {meter} has {what}; {undone}. {options}"
-                    )));
+                    return Err(Error::Question {
+                        meter: meter.clone(),
+                        time: self.sources.clock.moment(epoch),
+                        question,
+                        undone: undone.clone(),
+                    });
                 }
                 if let Some(shares) = &mut shares {
                     shares.add(window, cell, stored, &changes[start..]);
@@ -365,11 +373,11 @@ impl<'a> Booking<'a> {
 
 /// The newest rules that any node reports. A status is local, so one node alone may not know of their
 /// adoption yet.
-async fn rules_in_force(client: &Session) -> Result<u32, Failure> {
-    let rules = client.fetch(0, &Status::new()).await?.rules_in_force();
+async fn rules_in_force(session: &Session) -> Result<u32, Error> {
+    let rules = session.fetch(0, &Status::new()).await?.rules_in_force();
     if rules >= ledger::state::rules_version::NEWEST {
         return Ok(rules);
     }
-    let all = client.fetch_all(&Status::new()).await?.into_iter().flatten();
+    let all = session.fetch_all(&Status::new()).await?.into_iter().flatten();
     Ok(all.map(|status| status.rules_in_force()).fold(rules, u32::max))
 }

@@ -7,7 +7,6 @@
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
-use causes::Failure;
 use gridseal_client::ApiRequest;
 use import::{Change, Entry, Window};
 use protocol::Call as _;
@@ -19,6 +18,7 @@ use session::idempotency::random_key;
 use session::sealing::{seal_changed_caps, seal_epochs};
 use session::totals;
 
+use crate::Error;
 use crate::approval::Waiting;
 use crate::pace::Pace;
 
@@ -27,7 +27,7 @@ const GROUP: usize = 64;
 
 /// Sends the windows of one import.
 pub struct Sender<'a> {
-    client: &'a Session,
+    session: &'a Session,
     /// The node to try first: the leader saves a round trip.
     node: usize,
     progress: &'a Progress,
@@ -42,10 +42,10 @@ pub struct Sender<'a> {
 
 impl<'a> Sender<'a> {
     /// Looks for the leader. Each value that is sent or known counts as progress.
-    pub async fn new(client: &'a Session, progress: &'a Progress) -> Self {
+    pub async fn new(session: &'a Session, progress: &'a Progress) -> Self {
         Self {
-            client,
-            node: client.leader().await.unwrap_or(0),
+            session,
+            node: session.leader().await.unwrap_or(0),
             progress,
             pace: Pace::default(),
             late: 0,
@@ -55,7 +55,7 @@ impl<'a> Sender<'a> {
     }
 
     /// Books the changes and seals nothing.
-    pub async fn book(&mut self, window: &Window, changes: &[Change<'_>]) -> Result<(), Failure> {
+    pub async fn book(&mut self, window: &Window, changes: &[Change<'_>]) -> Result<(), Error> {
         self.late += self.book_part(window, window.entries.len(), changes).await?;
         Ok(())
     }
@@ -67,7 +67,7 @@ impl<'a> Sender<'a> {
         window: &Window,
         mut changes: &[Change<'_>],
         up_to_date: &BTreeSet<u64>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         let mut entries = &window.entries[..];
         let mut booked: Vec<u64> = Vec::new();
         while !entries.is_empty() || !booked.is_empty() {
@@ -78,14 +78,14 @@ impl<'a> Sender<'a> {
             let key = random_key()?;
             // Neither is cancelled if the other fails, so that no request is left with an unknown outcome.
             let (sealed, late) = tokio::join!(
-                seal_epochs(self.client, self.node, &booked, &key),
+                seal_epochs(self.session, self.node, &booked, &key),
                 self.book_part(window, group.len(), due)
             );
             for epoch in sealed? {
                 self.sealed += 1;
                 let before = |epoch| window.entries.partition_point(|entry| entry.epoch < epoch);
                 let values = before(epoch + 1) - before(epoch);
-                self.pace.sealed(self.client, values as u64).await?;
+                self.pace.sealed(self.session, values as u64).await?;
             }
             self.late += late?;
             let is_changed = |epoch: &u64| {
@@ -101,8 +101,8 @@ impl<'a> Sender<'a> {
     }
 
     /// Seals the later epochs whose lifetime caps the seals so far have changed.
-    pub async fn seal_changed_caps(&mut self) -> Result<(), Failure> {
-        self.sealed += seal_changed_caps(self.client, self.node).await? as u64;
+    pub async fn seal_changed_caps(&mut self) -> Result<(), Error> {
+        self.sealed += seal_changed_caps(self.session, self.node).await? as u64;
         Ok(())
     }
 
@@ -112,29 +112,28 @@ impl<'a> Sender<'a> {
         window: &Window,
         values: usize,
         mut changes: &[Change<'_>],
-    ) -> Result<u64, Failure> {
+    ) -> Result<u64, Error> {
         let mut late = 0;
         let mut unsent = values;
         let mut max = totals::BATCH;
         while !changes.is_empty() {
             let (batch, later) = changes.split_at(batch_length(changes, max));
-            let answer = self.client.call(self.node, &request(window, batch)?).await?;
+            let answer = self.session.call(self.node, &request(window, batch)?).await?;
             if matches!(answer.code(), "too_many_archived" | "over_budget") && max > 1 {
                 // Nothing was booked: a request may reopen only a limited number of sealed epochs.
                 max = max.min(batch.len()).div_ceil(2);
                 continue;
             }
-            if let Some(waiting) = answer.pending().map(|waiting| waiting.printed()) {
+            if let Some(waiting) = answer.pending() {
                 let digest = answer.decode::<Pending>()?.pending;
                 self.waiting.get_or_init(|| Waiting {
                     digest,
                     values: batch.len(),
                 });
-                return Err(Failure::refused(format!(
-                    "{} values were not booked, because some are older than the correction window. They are {waiting}. Then run \
-                     this import again",
-                    batch.len()
-                )));
+                return Err(Error::BatchAwaitsConsent {
+                    values: batch.len(),
+                    waiting,
+                });
             }
             // Under rules 1 the refusal names the command that adopts rules 2.
             let answer: SetMany = answer.parse_done(SetSettlements::NAME)?;
@@ -172,7 +171,7 @@ fn batch_length(changes: &[Change], max: usize) -> usize {
     (max..changes.len()).find(ends_cell).unwrap_or(changes.len())
 }
 
-fn request(window: &Window, batch: &[Change]) -> Result<ApiRequest, Failure> {
+fn request(window: &Window, batch: &[Change]) -> Result<ApiRequest, Error> {
     let totals = batch
         .iter()
         .map(|change @ Change { entry, flow, .. }| {

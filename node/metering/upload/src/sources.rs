@@ -2,12 +2,11 @@
 
 use std::ops::RangeInclusive;
 
-use causes::Failure;
 use import::{Files, Overruled, Window};
 use meters::{Clock, Layout};
 
+use crate::Error;
 use crate::reading::read;
-use crate::wording;
 
 /// The files of one command, and how they are read.
 pub struct Sources<'a> {
@@ -25,14 +24,17 @@ pub struct Sources<'a> {
 
 impl Sources<'_> {
     /// The values of these epochs.
-    pub fn load(&self, epochs: &RangeInclusive<u64>, overruled: &mut Overruled) -> Result<Window, Failure> {
+    pub fn load(&self, epochs: &RangeInclusive<u64>, overruled: &mut Overruled) -> Result<Window, Error> {
         let paths = self.files.paths;
         let mut window = self
             .files
             .load(epochs, |file, sink| read(&paths[file], &self.layouts[file], sink))?;
 
         let merged = self.files.merge(&mut window, overruled);
-        merged.map_err(|namesakes| wording::namesakes(&namesakes, &self.clock))?;
+        merged.map_err(|namesakes| Error::Namesakes {
+            time: self.clock.moment(namesakes.epoch),
+            namesakes,
+        })?;
         Ok(window)
     }
 }

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use causes::Failure;
 use import::Counts;
-use meters::{CounterEnds, Layout, Report, Seams, Value};
+use meters::{CounterEnds, Layout, Report, Seams, Value, with_own_advice};
 use reporter::Reporter;
-use terminal::text;
 
+use crate::Error;
 use crate::reading::{Reading, name};
 use crate::review::Review;
 
@@ -44,7 +43,7 @@ impl Surveyor {
         layouts: &mut [Layout],
         unseen: impl Fn() -> T,
         is_wanted: impl Fn(&mut T, &Value) -> bool,
-    ) -> Result<Survey<T>, Failure> {
+    ) -> Result<Survey<T>, Error> {
         let mut forecast = vec![Seams::default(); paths.len()];
         // A pipe can't be read twice.
         if paths.iter().all(|path| path.is_file()) {
@@ -69,7 +68,11 @@ impl Surveyor {
             notes.clear();
             Ok(self.pass((paths, layouts), unseen(), &is_wanted, &mut notes)?.0)
         });
-        notes.iter().for_each(|line| text::note(line));
+
+        // The notes also explain a refusal, so they can't be a part of the result.
+        for note in notes {
+            self.reporter.note(with_own_advice(note));
+        }
         survey
     }
 
@@ -79,7 +82,7 @@ impl Surveyor {
         mut seen: T,
         is_wanted: &impl Fn(&mut T, &Value) -> bool,
         notes: &mut Vec<String>,
-    ) -> Result<(Survey<T>, Vec<CounterEnds>), Failure> {
+    ) -> Result<(Survey<T>, Vec<CounterEnds>), Error> {
         let mut counts = Counts::new();
         let mut estimated = 0;
         let mut ends = Vec::new();
@@ -102,16 +105,12 @@ impl Surveyor {
                 _ => describe(&path.display().to_string(), &summary, notes),
             }
             if summary.bad_rows > 0 && !self.skip_bad {
-                let others = match summary.bad_rows {
-                    1 => String::new(),
-                    rows => format!(" (and {} more)", rows - 1),
-                };
-                return Err(Failure::usage(format!(
-                    "{}: {}{others}; nothing was booked. {}",
-                    path.display(),
-                    summary.problems[0],
-                    remedy(&summary)
-                )));
+                return Err(Error::InvalidRows {
+                    path: path.clone(),
+                    first: summary.problems[0].clone(),
+                    rows: summary.bad_rows,
+                    may_skip: may_skip(&summary),
+                });
             }
             review.take(path, &summary);
             ends.push(summary.take_counter_ends());
@@ -129,28 +128,12 @@ impl Surveyor {
     }
 }
 
-/// The failure if the files have nothing to book.
-pub fn no_values(paths: &[PathBuf]) -> Failure {
-    let files = if paths.len() == 1 {
-        "this file has"
-    } else {
-        "these files have"
-    };
-    Failure::usage(format!(
-        "{files} no values of electric energy: nothing was booked"
-    ))
-}
-
-/// What to do about invalid rows. Skipping them is advised only if little would be lost.
-fn remedy(summary: &Report) -> &'static str {
+/// Skipping invalid rows is advised only if little would be lost.
+fn may_skip(summary: &Report) -> bool {
     let is_few = summary.bad_rows == 1 || summary.bad_rows <= 5 && summary.bad_rows * 20 <= summary.values;
 
     // Without summer time, the other rows would be an hour off for half of the year.
-    if is_few && summary.values > 0 && !summary.may_lack_summer_time() {
-        "--skip-bad takes the other rows"
-    } else {
-        "Correct these rows, or the options that the file is read with"
-    }
+    is_few && summary.values > 0 && !summary.may_lack_summer_time()
 }
 
 /// Lists a file's summary, notes and invalid rows.

@@ -4,11 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use causes::{Command, Failure, Remedy, Report, printed};
+use causes::{Command, Remedy, Report};
 use formatting::{abridged_list, plural, thousands};
-use import::{
-    Cause, Extent, LabelFate, Namesakes, Overruled, PartialChange, Precedence, Question, Reversal, Source,
-};
+use import::{Cause, Extent, LabelFate, Overruled, Precedence, Reversal};
 use meters::Clock;
 use meters::overlap::Fate;
 use protocol::id_text::quoted_id;
@@ -18,8 +16,8 @@ const MAX_LABELS: usize = 20;
 /// The number of meters that a cause's message names.
 const MAX_METERS: usize = 5;
 
-/// `is_listed` says whether the files are those of a community's `files`.
-pub(crate) fn report(cause: &Cause, clock: &Clock, is_listed: bool) -> Report {
+/// `is_listed` says whether the files are those of a community's `files`, and `import` is the running command.
+pub(crate) fn report(cause: &Cause, clock: &Clock, is_listed: bool, import: &Command) -> Report {
     match cause {
         Cause::UndoneCorrection {
             meter,
@@ -48,7 +46,7 @@ pub(crate) fn report(cause: &Cause, clock: &Clock, is_listed: bool) -> Report {
             };
             let mut report = Report::of(cause, message).remedy(Remedy::new(advice));
             if !is_listed && reversals.len() as u64 == extent.values {
-                report = report.remedy(correct_again(meter, reversals));
+                report = report.remedy(correct_again(import, meter, reversals));
             }
             report
         }
@@ -71,7 +69,7 @@ pub(crate) fn report(cause: &Cause, clock: &Clock, is_listed: bool) -> Report {
             };
             let mut report = Report::of(cause, message).remedy(Remedy::new(advice));
             if !labels.is_empty() {
-                let both = labels.iter().fold(this_command(), |command, label| {
+                let both = labels.iter().fold(import.clone(), |command, label| {
                     command.option("keep-label", label)
                 });
                 report = report.remedy(Remedy::new(OTHER_ENERGY).run(both));
@@ -90,8 +88,8 @@ pub(crate) fn report(cause: &Cause, clock: &Clock, is_listed: bool) -> Report {
                 names(meters),
                 period(extent, clock)
             );
-            let keep = this_command().option("keep-label", label);
-            let replace = this_command().option("replace-label", label);
+            let keep = import.clone().option("keep-label", label);
+            let replace = import.clone().option("replace-label", label);
             Report::of(cause, message)
                 .remedy(Remedy::new(OTHER_ENERGY).run(keep))
                 .remedy(Remedy::new("If the files correct those values").run(replace))
@@ -113,29 +111,9 @@ pub(crate) fn report(cause: &Cause, clock: &Clock, is_listed: bool) -> Report {
 const OTHER_ENERGY: &str =
     "If the labels stand for different energy, such as that of two inverters, keep both";
 
-/// The command line that is running, without what may be secret. Printing a command adds its nodes again.
-fn this_command() -> Command {
-    const PRIVATE: [&str; 2] = ["--token", "--node"];
-
-    let mut kept = Vec::new();
-    let mut arguments = std::env::args_os().skip(1);
-    while let Some(argument) = arguments.next() {
-        let argument = argument.to_string_lossy().into_owned();
-        if PRIVATE.contains(&argument.as_str()) {
-            arguments.next();
-        } else if argument
-            .split_once('=')
-            .is_none_or(|(name, _)| !PRIVATE.contains(&name))
-        {
-            kept.push(argument);
-        }
-    }
-    Command::from_iter(kept)
-}
-
 /// Books the files as they are, and then each correction again.
-fn correct_again(meter: &str, reversals: &[Reversal]) -> Remedy {
-    let import = this_command().option("accept", "undone-correction");
+fn correct_again(import: &Command, meter: &str, reversals: &[Reversal]) -> Remedy {
+    let import = import.clone().option("accept", "undone-correction");
     let seals = import.arguments().iter().any(|argument| argument == "--seal");
 
     let mut remedy = Remedy::new("Or import the files as they are, and repeat the correction").run(import);
@@ -173,73 +151,6 @@ fn period(extent: &Extent, clock: &Clock) -> String {
         return format!("at {start}");
     }
     format!("between {start} and {}", clock.moment(extent.last_epoch + 1))
-}
-
-/// What a meter has, and what the user can do about it.
-pub(crate) fn question(question: &Question) -> (String, String) {
-    match question {
-        Question::OtherDirection { label, drawn } => {
-            let direction = if *drawn > 0 { "drawn" } else { "fed in" };
-            let what = format!(
-                "{} Wh {direction} under the label {label:?}, which the files use for the other direction",
-                drawn.abs()
-            );
-            let options = format!(
-                "To keep both, give the files another label: --layout FILE with columns = {{ \"HEADING\" = {{ label = \"NAME\" }} }}. To \
-                 correct the direction, use --replace-label {label:?}"
-            );
-            (what, options)
-        }
-        Question::OtherSource { label, drawn, source } => {
-            let origin = match source {
-                Source::Forwarder => {
-                    &format!("which `{}` books for the meter's own flow", printed("forward"))
-                }
-                Source::Readings => "perhaps from register readings (metering.updateReading)",
-                Source::Client => "perhaps from another client",
-            };
-            let what =
-                format!("{drawn} Wh under the label {label:?}, {origin}, and the files have another value");
-            let options = if *source == Source::Forwarder {
-                format!(
-                    "To let the files correct the forwarder's totals, use --replace-label {label:?}. If the files are another meter's, \
-                     import them under another id"
-                )
-            } else {
-                format!(
-                    "If it is the same energy, use --replace-label {label:?}; if it is other energy, --keep-label {label:?}"
-                )
-            };
-            (what, options)
-        }
-    }
-}
-
-/// Refuses a change that adjoins a share in the epoch `next`. `undone` says what is left unbooked.
-pub(crate) fn partial_change(change: &PartialChange, next: u64, clock: &Clock, undone: &str) -> Failure {
-    let [from, until, next] = [change.epochs.start, change.epochs.end, next].map(|epoch| clock.moment(epoch));
-    let consequence = if change.excess_wh > 0 {
-        "be billed twice"
-    } else {
-        "not be billed"
-    };
-    Failure::usage(format!(
-        "from {from} to {until}, the files have another sum than the register readings of meter {}. If these were spread over a gap \
-         that includes {next}, {} Wh would {consequence}; {undone}. Import the whole gap in one command or, if the readings are wrong, \
-         add --override-readings",
-        change.meter,
-        change.excess_wh.unsigned_abs()
-    ))
-}
-
-pub(crate) fn namesakes(namesakes: &Namesakes, clock: &Clock) -> Failure {
-    let [earlier, later] = namesakes.files.each_ref().map(|path| path.display());
-    Failure::usage(format!(
-        "{earlier} and {later} differ: both are read as meter {}, with other values at {}; nothing was booked. If they are of two \
-         meters, import each by itself with --meter ID. If one corrects the other, import it afterwards",
-        namesakes.meter,
-        clock.moment(namesakes.epoch)
-    ))
 }
 
 /// A line for each file that overruled another.

@@ -104,19 +104,19 @@ impl Book {
 
         let mut stage = Stage::Reading;
         let outcome = match self.connection.connect(TIMEOUT, connector).await {
-            Ok(client) => {
-                let client = self.zone.apply(client);
-                noting_missing_leader(&client, self.book(&client, &mut stage)).await
+            Ok(session) => {
+                let session = self.zone.apply(session);
+                noting_missing_leader(&session, self.book(&session, &mut stage)).await
             }
             Err(failure) => Err(failure),
         };
         outcome.map_err(|failure| text::printable_failure(stage.explain(failure)))
     }
 
-    async fn book(&self, client: &Session, stage: &mut Stage) -> Result<(), Failure> {
-        let read_until = self.last_reading_time(client).await?;
-        let clock = EpochClock::fetch(client).await?;
-        let zone = client.zone().await?;
+    async fn book(&self, session: &Session, stage: &mut Stage) -> Result<(), Failure> {
+        let read_until = self.last_reading_time(session).await?;
+        let clock = EpochClock::fetch(session).await?;
+        let zone = session.zone().await?;
         let period = period::single_epoch(&self.at, &zone, clock)?;
         let epoch = period.first.get();
         let start = period
@@ -130,12 +130,12 @@ impl Book {
                 "nothing was booked, because the epoch from {start} hasn't ended and can't be sealed. Check --at and --zone, or leave out --seal"
             )));
         }
-        let seals = self.seal && seal_right::check(client).await?;
-        period::check_single_epoch(client, &period, clock.epoch_ms).await?;
+        let seals = self.seal && seal_right::check(session).await?;
+        period::check_single_epoch(session, &period, clock.epoch_ms).await?;
 
-        let is_new = !new_meters(client, once(&*self.meter)).await?.is_empty();
+        let is_new = !new_meters(session, once(&*self.meter)).await?.is_empty();
         let window = Window::of_zeros(&self.meter, once(epoch));
-        let lookup = Lookup::new(client, &window).await?;
+        let lookup = Lookup::new(session, &window).await?;
         let stored = lookup
             .totals(&window.entries)
             .await?
@@ -158,9 +158,9 @@ impl Book {
             )));
         }
 
-        let request = self.request(client, epoch, &plan).await?;
+        let request = self.request(session, epoch, &plan).await?;
         *stage = Stage::Sent;
-        let result = send(client, &request).await?;
+        let result = send(session, &request).await?;
         *stage = Stage::Booked;
 
         let mut sentences = vec![format!(
@@ -179,7 +179,7 @@ impl Book {
         // Sealing an unchanged epoch again could move a capped pool's shares.
         let mut sealed = Ok(Vec::new());
         if seals && (result.booked > 0 || !lookup.up_to_date.contains(&epoch)) {
-            sealed = sealing::seal_epochs(client, 0, &[epoch], &idempotency::random_key()?).await;
+            sealed = sealing::seal_epochs(session, 0, &[epoch], &idempotency::random_key()?).await;
         }
         if seals && sealed.is_ok() {
             sentences.push("The epoch is sealed.".to_owned());
@@ -189,14 +189,14 @@ impl Book {
         outln!("{}", formatting::printable(&sentences.join(" ")));
         sealed?;
         if seals {
-            sealing::seal_changed_caps(client, 0).await?;
+            sealing::seal_changed_caps(session, 0).await?;
         }
         Ok(())
     }
 
     /// The time of the meter's last register reading.
-    async fn last_reading_time(&self, client: &Session) -> Result<Option<u64>, Failure> {
-        let reading = client.fetch(0, &LastReading::new(self.meter.as_str())).await?;
+    async fn last_reading_time(&self, session: &Session) -> Result<Option<u64>, Failure> {
+        let reading = session.fetch(0, &LastReading::new(self.meter.as_str())).await?;
         Ok(reading.map(|reading| reading.time))
     }
 
@@ -211,14 +211,14 @@ impl Book {
         }
     }
 
-    async fn request(&self, client: &Session, epoch: u64, plan: &Plan<'_>) -> Result<ApiRequest, Failure> {
+    async fn request(&self, session: &Session, epoch: u64, plan: &Plan<'_>) -> Result<ApiRequest, Failure> {
         let mut total = SetSettlement::new(&self.meter, epoch, plan.value.drawn(), plan.label);
         total.co2eq = plan.co2();
 
         // As in an import, this keeps later register readings from booking the same energy. A correction
         // changes nothing about that, and a label of the user's may stand for other energy.
         let is_own_flow = plan.replaced.is_none() && self.label.is_none();
-        if is_own_flow && client.fetch(0, &cluster::Status::new()).await?.rules_in_force() >= 5 {
+        if is_own_flow && session.fetch(0, &cluster::Status::new()).await?.rules_in_force() >= 5 {
             let flow = match plan.value.flow {
                 Flow::Drawn => MarkedFlow::Drawn,
                 Flow::FedIn => MarkedFlow::FedIn,
@@ -235,8 +235,8 @@ impl Book {
     }
 }
 
-async fn send(client: &Session, request: &ApiRequest) -> Result<SetMany, Failure> {
-    let response = client.call(0, request).await?;
+async fn send(session: &Session, request: &ApiRequest) -> Result<SetMany, Failure> {
+    let response = session.call(0, request).await?;
     if response.code() == "covered_by_readings" {
         return Err(Failure::refused(
             "nothing was booked, because the meter's register readings cover this epoch. To replace their value, add --label \

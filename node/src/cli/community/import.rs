@@ -20,11 +20,11 @@ use terminal::{outln, text};
 use upload::certification;
 use upload::run::Booking;
 use upload::sources::Sources;
-use upload::survey::{self, Survey};
+use upload::survey::Survey;
 
 use super::target::Target;
 use crate::cli::support::client;
-use crate::cli::support::import_options::Settings;
+use crate::cli::support::import_options::{Settings, outcome};
 
 /// Book the grid operator's meter files, and wait until the values are certified.
 ///
@@ -136,7 +136,10 @@ impl CommunityImport {
             is_listed.keys().map(|id| &**id).partition(|id| is_listed[*id]);
         let unknown_note = community.unknown_note(&unknown);
         let (Some(first), Some(last)) = (counts.keys().next(), counts.keys().next_back()) else {
-            return Err(unknown_note.map_or_else(|| survey::no_values(&paths), Failure::usage));
+            return Err(unknown_note.map_or_else(
+                || upload::Error::NoValues { files: paths.len() }.into(),
+                Failure::usage,
+            ));
         };
         unknown_note.iter().for_each(|line| text::note(line));
 
@@ -156,13 +159,16 @@ impl CommunityImport {
         let sealer = seal_right::sealer(client).await?;
         let sealed_before = sealed_before(sealer, now)?;
         let booking = Booking {
-            client,
+            session: client,
             sources: &files,
             counts: &counts,
             consent: &self.settings.conflicts.consent(),
-            json: self.json,
         };
-        let mut booked = booking.run(sealer == Sealer::Client).await?;
+        let mut booked = booking
+            .run(sealer == Sealer::Client)
+            .await
+            .inspect_err(|error| outcome::print_causes(error, self.json))?;
+        outcome::note_totals(&booked);
         let (due, recent): (BTreeSet<u64>, BTreeSet<u64>) =
             counts.keys().partition(|epoch| **epoch < sealed_before);
         certification::wait(client, due, &files.clock).await?;

@@ -77,8 +77,8 @@ pub(super) struct Options {
 }
 
 impl Options {
-    pub(super) async fn period(&self, client: &Session, zone: &TimeZone) -> Result<Period, Failure> {
-        let last = EpochClock::fetch(client).await?.last().unwrap_or(0).to_string();
+    pub(super) async fn period(&self, session: &Session, zone: &TimeZone) -> Result<Period, Failure> {
+        let last = EpochClock::fetch(session).await?.last().unwrap_or(0).to_string();
         let edges = [&self.from, &self.to].map(|edge| match edge.as_deref() {
             Some(LAST) => Some(last.as_str()),
             other => other,
@@ -86,7 +86,7 @@ impl Options {
         let period = Period::parse_in(self.month.as_deref(), edges.into(), zone, EPOCH_MS)
             .map_err(|error| Failure::usage(format!("--{error}")))?;
 
-        check_epoch_numbers(client, &period, EPOCH_MS).await?;
+        check_epoch_numbers(session, &period, EPOCH_MS).await?;
         Ok(period)
     }
 }
@@ -101,10 +101,10 @@ pub(super) struct Request<'a> {
 }
 
 impl Request<'_> {
-    pub(super) async fn run(&self, client: &Session) -> Result<(), Failure> {
+    pub(super) async fn run(&self, session: &Session) -> Result<(), Failure> {
         // A mistyped meter must not pass for one without values.
         let id = tidy(self.meter);
-        if !new_meters(client, std::iter::once(&*id)).await?.is_empty() {
+        if !new_meters(session, std::iter::once(&*id)).await?.is_empty() {
             return Err(Failure::refused(format!(
                 "the ledger has no meter {}; nothing was cleared. --clear takes a meter's id, not its file",
                 quoted_id(&id)
@@ -112,7 +112,7 @@ impl Request<'_> {
         }
 
         let whole = Window::of_zeros(self.meter, self.period.range());
-        let lookup = Lookup::new(client, &whole).await?;
+        let lookup = Lookup::new(session, &whole).await?;
         let plan = self.plan(&lookup, &whole).await?;
         for ((label, disposition), sum) in &plan.sums {
             let energy = thousands(sum.energy);
@@ -127,10 +127,10 @@ impl Request<'_> {
 
         // Sealing the period's other epochs could bill firm contracts ahead of time.
         let window = Window::of_zeros(self.meter, plan.epochs.iter().copied());
-        let progress = client
+        let progress = session
             .reporter()
             .progress("quarter-hours", plan.epochs.len() as u64);
-        let mut sender = Sender::new(client, &progress).await;
+        let mut sender = Sender::new(session, &progress).await;
         let sent = if self.seal {
             sender
                 .book_and_seal(&window, &plan.changes, &lookup.up_to_date)
@@ -141,18 +141,16 @@ impl Request<'_> {
         progress.finish();
 
         if let Some(batch) = sender.waiting.get() {
-            let lookup = Lookup::new(client, &window).await?;
+            let lookup = Lookup::new(session, &window).await?;
             let mut remainder = Remainder::default();
             remainder.add(&window, &self.plan(&lookup, &window).await?.changes)?;
-            if let Some(message) = remainder.request(client, batch).await? {
-                return Err(Failure::refused(message));
-            }
+            remainder.request(session, batch).await?;
         }
         sent?;
         if self.seal {
             sender.seal_changed_caps().await?;
         }
-        self.report(client, &plan, sender.sealed).await
+        self.report(session, &plan, sender.sealed).await
     }
 
     async fn plan<'w>(&self, lookup: &Lookup<'_>, window: &'w Window) -> Result<Plan<'w>, Failure> {
@@ -186,7 +184,7 @@ impl Request<'_> {
         Ok(())
     }
 
-    async fn report(&self, client: &Session, plan: &Plan<'_>, sealed: u64) -> Result<(), Failure> {
+    async fn report(&self, session: &Session, plan: &Plan<'_>, sealed: u64) -> Result<(), Failure> {
         let cleared = plan.count(|disposition| disposition == Disposition::Cleared);
         if self.json {
             let kept = plan.count(|disposition| disposition != Disposition::Cleared);
@@ -210,7 +208,7 @@ impl Request<'_> {
             text::note("Cleared values count as estimates of 0 until you import the right ones.");
             if !self.seal {
                 let remedy =
-                    seal_right::how_to_seal(seal_right::may_seal(client).await, *first, *last, EPOCH_MS)
+                    seal_right::how_to_seal(seal_right::may_seal(session).await, *first, *last, EPOCH_MS)
                         .printed();
                 text::note(&format!(
                     "After that, {remedy}, unless the nodes seal automatically."

@@ -9,9 +9,10 @@ use terminal::{causes, output, text};
 use upload::consent::Consent;
 use upload::reading::{name, read};
 use upload::sources::Sources;
-use upload::wording;
+use upload::{Undone, wording};
 
 use super::figures::Preview;
+use crate::cli::support::import_options::outcome;
 
 /// Bytes that are printed at once.
 const ENOUGH: usize = 64 * 1024;
@@ -37,7 +38,10 @@ pub(super) fn run(
             findings.add_files(&window, sources.files.conflicts);
             only_window = (ranges.len() == 1).then_some(window);
         }
-        causes::note_accepted(&consent.decide(findings, sources, "no values are shown", json)?);
+        let accepted = consent
+            .decide(findings, sources, Undone::Preview)
+            .inspect_err(|error| outcome::print_causes(error, json))?;
+        causes::note_accepted(&accepted);
 
         // Energy that several files have counts once.
         preview = Preview::default();

@@ -16,14 +16,14 @@ use ledger::Role;
 use session::Session;
 use session::{seal_right, zone};
 use terminal::{outln, text};
-use upload::lookup;
+use upload::lookup::new_meters;
 use upload::run::Booking;
 use upload::sources::Sources;
-use upload::survey::{self, Survey};
+use upload::survey::Survey;
 
 use self::figures::Preview;
 use super::support::client::{self, Credentials};
-use super::support::import_options::Settings;
+use super::support::import_options::{Settings, outcome};
 use super::support::meter_client;
 
 /// Book the values of meter files: CSV and spreadsheets of grid operators, MSCONS, NEM12, Green Button.
@@ -84,19 +84,19 @@ impl Import {
     }
 
     async fn clear(&self, meter: &str, connector: &Connector) -> Result<(), Failure> {
-        let client = self.connect(connector).await?;
+        let session = self.connect(connector).await?;
         let zone = match &self.settings.layout.time_zone {
             Some(name) => zone::parse(name).map_err(|why| Failure::usage(format!("--zone: {why}")))?,
-            None => client.zone().await?,
+            None => session.zone().await?,
         };
         let request = clear::Request {
             meter,
-            period: self.undo.period(&client, &zone).await?,
+            period: self.undo.period(&session, &zone).await?,
             conflicts: &self.settings.conflicts.get()?,
-            seal: self.seal && seal_right::check(&client).await?,
+            seal: self.seal && seal_right::check(&session).await?,
             json: self.json,
         };
-        request.run(&client).await
+        request.run(&session).await
     }
 
     async fn import(self, connector: &Connector) -> Result<(), Failure> {
@@ -130,7 +130,10 @@ impl Import {
                 }
             })?;
         if counts.is_empty() {
-            return Err(survey::no_values(&self.files));
+            return Err(upload::Error::NoValues {
+                files: self.files.len(),
+            }
+            .into());
         }
         [review.gaps(|_| vec![::community::ALWAYS]), review.lines()]
             .iter()
@@ -154,17 +157,20 @@ impl Import {
             return dry_run::run(&sources, &counts, consent, preview, review.zone(), self.json);
         }
 
-        let client = self.connect(connector).await?;
-        let seal = self.seal && seal_right::check(&client).await?;
-        lookup::note_new_meters(&client, review.meters()).await?;
+        let session = self.connect(connector).await?;
+        let seal = self.seal && seal_right::check(&session).await?;
+        note_new_meters(&session, review.meters()).await?;
         let booking = Booking {
-            client: &client,
+            session: &session,
             sources: &sources,
             counts: &counts,
             consent,
-            json: self.json,
         };
-        let booked = booking.run(seal).await?;
+        let booked = booking
+            .run(seal)
+            .await
+            .inspect_err(|error| outcome::print_causes(error, self.json))?;
+        outcome::note_totals(&booked);
         if self.json {
             return client::print(&booked.json(estimated), true);
         }
@@ -172,9 +178,25 @@ impl Import {
             "{booked}; {} of the values are estimates",
             thousands(estimated.into())
         );
-        if let Some(advice) = booked.sealing_advice(&client, &counts).await {
-            text::note(&advice);
+        if let Some(advice) = booked.sealing_advice(&session, &counts).await {
+            text::note(&advice.printed());
         }
         Ok(())
     }
+}
+
+/// Names the meters that nobody has set up. An exchanged meter often has a new id, and its values then reach
+/// no contract.
+async fn note_new_meters(session: &Session, meters: impl Iterator<Item = &str>) -> Result<(), Failure> {
+    const CHECKED: usize = 2_000;
+    const NAMED: usize = 10;
+    let new = new_meters(session, meters.take(CHECKED)).await?;
+    if !new.is_empty() {
+        let more = if new.len() > NAMED { " and more" } else { "" };
+        text::note(&format!(
+            "new to the ledger, and so without a group or a contract: {}{more}. If a meter was exchanged, book its values under the old id",
+            new[..new.len().min(NAMED)].join(", ")
+        ));
+    }
+    Ok(())
 }

@@ -32,10 +32,10 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
         draft.examine(&name(path), || Draft::reopen(path));
         let (report, digest) = read_with_digest(path, &guessing, |_| {})?;
         if let Some(problem) = report.problems.first() {
-            return Err(Failure::usage(format!(
+            return Err(Failure::usage(meters::with_own_advice(format!(
                 "{}: {problem}; save the layout from a file without invalid rows",
                 path.display()
-            )));
+            ))));
         }
         comments.push(format!("{}: {report}", name(path)));
         // The guesses become open points, and would be stale comments once these are answered.

@@ -1,6 +1,6 @@
 //! The options that say which of two values counts.
 
-use ::causes::{Accepted, Cause as _, Failure};
+use ::causes::{Accepted, Cause as _, Command, Failure};
 use clap::Args;
 use import::{Cause, Conflicts};
 use terminal::causes;
@@ -34,6 +34,7 @@ impl ConflictOptions {
         Consent {
             accepted: Accepted::from_iter(&self.accept),
             override_readings: self.override_readings,
+            command: this_command(),
         }
     }
 
@@ -54,4 +55,24 @@ impl ConflictOptions {
             replace_label: self.replace_label.clone(),
         })
     }
+}
+
+/// The command line that is running, without what may be secret. Printing a command adds its nodes again.
+fn this_command() -> Command {
+    const PRIVATE: [&str; 2] = ["--token", "--node"];
+
+    let mut kept = Vec::new();
+    let mut arguments = std::env::args_os().skip(1);
+    while let Some(argument) = arguments.next() {
+        let argument = argument.to_string_lossy().into_owned();
+        if PRIVATE.contains(&argument.as_str()) {
+            arguments.next();
+        } else if argument
+            .split_once('=')
+            .is_none_or(|(name, _)| !PRIVATE.contains(&name))
+        {
+            kept.push(argument);
+        }
+    }
+    Command::from_iter(kept)
 }

@@ -1,7 +1,8 @@
-//! The options of both `import` and `community import`.
+//! The options of both `import` and `community import`, and what both print.
 
 mod conflicts;
 mod layout;
+pub(in crate::cli) mod outcome;
 
 use clap::Args;
 use upload::survey::Surveyor;
