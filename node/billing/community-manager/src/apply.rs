@@ -1,7 +1,7 @@
 //! Sends the actions of a plan.
 
 use ::community::layout::Plan;
-use causes::{Failure, Kind};
+use causes::{Explain as _, Kind, Message};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gridseal_client::ApiRequest;
 use ledger::base::canonical::Canonical as _;
@@ -9,12 +9,12 @@ use ledger::crypto::jws::base64url;
 use ledger::model::contract::{Change, Delivery};
 use ledger::{Action, AssetUpsert, Epoch, NewContract};
 use protocol::request::{asset, community, contract};
+use session::Session;
 use session::idempotency::random_key;
-use terminal::text;
 
-use crate::changes;
 use crate::deployment::Deployment;
-use crate::plan::{Comparison, command};
+use crate::plan::Comparison;
+use crate::{Error, changes};
 
 /// The maximum number of concurrent requests.
 const AT_ONCE: usize = 16;
@@ -23,49 +23,48 @@ const AT_ONCE: usize = 16;
 const MANY: usize = 200;
 
 /// Records what is new in the price series. Fails if anything else in the file hasn't been applied.
-pub async fn update_prices(deployment: &Deployment) -> Result<(), Failure> {
-    let comparison = Comparison::of(deployment, &deployment.operation.series()?).await?;
+pub async fn update_prices(session: &Session, deployment: &Deployment) -> Result<(), Error> {
+    let comparison = Comparison::of(session, deployment, &deployment.operation.series()?).await?;
     let plan = &comparison.plan;
     if !comparison.has_terms(deployment) || plan.assets() + plan.contracts() > 0 || plan.reopens.is_some() {
-        return Err(Failure::refused(format!(
-            "the cluster doesn't match {} or its prices; see the changes with `{}`, and make them with `{}`",
-            deployment.file.display(),
-            command(deployment, "plan"),
-            command(deployment, "apply")
-        )));
+        return Err(Error::NotApplied {
+            file: deployment.file.clone(),
+            plan: deployment.command("plan"),
+            apply: deployment.command("apply"),
+        });
     }
     for change in &plan.prices {
-        text::note(&changes::of_prices(change, &deployment.operation.terms));
+        session
+            .reporter()
+            .note(changes::of_prices(change, &deployment.operation.terms));
     }
-    execute(deployment, plan).await
+    execute(session, deployment, plan).await
 }
 
-/// The failure if the community has changed since the plan was made.
-pub fn conflict(deployment: &Deployment) -> Failure {
-    Failure::refused(format!(
-        "somebody else has changed the community meanwhile; see what is left with: {}",
-        command(deployment, "plan")
-    ))
+/// The error if the community has changed since the plan was made.
+pub fn conflict(deployment: &Deployment) -> Error {
+    Error::Conflict {
+        plan: deployment.command("plan"),
+    }
 }
 
 /// Sends a plan stage by stage. It fails if a stage waits for signatures.
-pub async fn execute(deployment: &Deployment, plan: &Plan) -> Result<(), Failure> {
+pub async fn execute(session: &Session, deployment: &Deployment, plan: &Plan) -> Result<(), Error> {
     let stages = plan.stages();
     let total: usize = stages.iter().map(Vec::len).sum();
-    let progress = (total > MANY).then(|| deployment.client.reporter().progress("actions", total as u64));
+    let progress = (total > MANY).then(|| session.reporter().progress("actions", total as u64));
     for stage in &stages {
         let sent = stream::iter(stage)
-            .map(|action| send(deployment, action))
+            .map(|action| send(session, deployment, action))
             .buffered(AT_ONCE);
         let sent = sent.inspect_ok(|_| progress.iter().for_each(|progress| progress.add(1)));
-        let pending: Vec<Option<String>> = sent.try_collect().await?;
-        let pending: Vec<String> = pending.into_iter().flatten().collect();
+        let pending: Vec<Option<Message>> = sent.try_collect().await?;
+        let pending: Vec<Message> = pending.into_iter().flatten().collect();
         if !pending.is_empty() {
-            return Err(Failure::refused(format!(
-                "the change is {}\nThen run again: {}",
-                pending.join("\nAnother part is "),
-                command(deployment, "apply")
-            )));
+            return Err(Error::Pending {
+                parts: pending,
+                apply: deployment.command("apply"),
+            });
         }
     }
     progress.iter().for_each(reporter::Progress::finish);
@@ -73,23 +72,23 @@ pub async fn execute(deployment: &Deployment, plan: &Plan) -> Result<(), Failure
 }
 
 /// Sends an action. If it is pending, returns what it waits for.
-async fn send(deployment: &Deployment, action: &Action) -> Result<Option<String>, Failure> {
-    let request = request_for(action).ok_or_else(|| Failure::broken(format!("no route for {action:?}")))?;
+async fn send(session: &Session, deployment: &Deployment, action: &Action) -> Result<Option<Message>, Error> {
+    let request = request_for(action).ok_or_else(|| Error::NoRoute(Box::new(action.clone())))?;
     let request = request.with_key(random_key()?);
-    let response = deployment
-        .client
-        .call(0, &request)
-        .await
-        .map_err(|error| match Failure::from(error) {
-            failure if failure.kind == Kind::Unavailable => {
-                failure.reworded(|why| format!("{why}. To continue: {}", command(deployment, "apply")))
-            }
-            failure => failure,
-        })?;
+    let response = match session.call(0, &request).await {
+        Ok(response) => response,
+        Err(error) if error.kind() == Kind::Unavailable => {
+            return Err(Error::Interrupted {
+                error: Box::new(error),
+                apply: deployment.command("apply"),
+            });
+        }
+        Err(error) => return Err(error.into()),
+    };
     if matches!(response.code(), "record_conflict" | "contract_exists") {
         return Err(conflict(deployment));
     }
-    let pending = response.pending().map(|waiting| waiting.printed());
+    let pending = response.pending();
     response.ok(&request.action)?;
     Ok(pending)
 }

@@ -159,7 +159,8 @@ fn blocks(terms: &Terms, operation: &Operation) -> Vec<(Heading, Properties)> {
     blocks
 }
 
-pub(crate) fn of_terms(recorded: Option<&Terms>, operation: &Operation) -> Vec<String> {
+/// A line for each difference between the recorded terms and the file's.
+pub fn of_terms(recorded: Option<&Terms>, operation: &Operation) -> Vec<String> {
     let old = recorded.map(|terms| blocks(terms, operation)).unwrap_or_default();
     let mut removed: BTreeMap<&Heading, usize> = old.iter().map(|(heading, _)| heading).zip(0..).collect();
     let mut lines = Vec::new();
@@ -208,7 +209,8 @@ pub(crate) fn of_terms(recorded: Option<&Terms>, operation: &Operation) -> Vec<S
     lines
 }
 
-pub(crate) fn of_prices(change: &PriceChange, terms: &Terms) -> String {
+/// The line for a change of a price series.
+pub fn of_prices(change: &PriceChange, terms: &Terms) -> String {
     format!(
         "{} series {}: {} new and {} changed prices {}",
         if change.replaced == 0 { '+' } else { '~' },

@@ -1,31 +1,46 @@
-//! A community's file together with its cluster.
+//! A community's file together with its ids in the ledger.
 
 use std::path::{Path, PathBuf};
 
+use causes::Command;
 use community::layout::Ids;
 use protocol::input::ids::normalized as normalized_id;
-use session::Session;
 use study::Operation;
-use terminal::text;
 
 /// The default community file.
 pub const FILE: &str = "community.toml";
 
-/// A community's file, and a cluster that can operate it.
+/// A community's file, as a cluster operates it.
 pub struct Deployment {
     /// What the file says.
     pub operation: Operation,
     /// The community's ids in the ledger.
     pub ids: Ids,
-    /// A client of the cluster.
-    pub client: Session,
     /// The file's path.
     pub file: PathBuf,
 }
 
 impl Deployment {
+    /// Reads a variant of the file; by default the one that its `[operation]` names.
+    pub fn read(file: &Path, variant: Option<&str>) -> Result<Deployment, study::Error> {
+        let operation = Operation::read(file, variant)?;
+        Ok(Deployment {
+            ids: ids(&operation)?,
+            operation,
+            file: file.to_owned(),
+        })
+    }
+
+    /// A subcommand of `community` that names the same file, even if it is the default, and the same variant.
+    pub fn command(&self, name: &str) -> Command {
+        Command::new("community")
+            .operand(name)
+            .operand(self.file.display())
+            .optional("variant", self.operation.variant.as_deref())
+    }
+
     /// Makes a `community` command use the same file and variant.
-    pub(crate) fn for_file(&self, mut command: causes::Command) -> causes::Command {
+    pub(crate) fn for_file(&self, mut command: Command) -> Command {
         if self.file != Path::new(FILE) {
             command = command.operand(self.file.display());
         }
@@ -36,7 +51,7 @@ impl Deployment {
     }
 
     /// Whether the file names its currency nowhere, not even in a price.
-    pub(crate) fn has_default_currency(&self) -> bool {
+    pub fn has_default_currency(&self) -> bool {
         // An `Operation` doesn't tell a stated value from the default.
         let text = gridseal_table::toml_file::read(&self.file).unwrap_or_default();
         let Ok(stated) = toml::from_str::<toml::Table>(&text) else {
@@ -46,21 +61,10 @@ impl Deployment {
         let mut words = without_comments.split(|c: char| !c.is_alphabetic() && c != '€');
         !stated.contains_key("currency") && !words.any(|word| ["EUR", "EURO", "€"].contains(&word))
     }
-
-    /// Warns if the file leaves out the currency, which the first billed month fixes.
-    pub(crate) fn warn_of_default_currency(&self) {
-        if self.has_default_currency() {
-            text::note(&format!(
-                "warning: {} doesn't state `currency`, so by default it is {}. That can't be changed once a month is billed.",
-                self.file.display(),
-                self.operation.terms.currency
-            ));
-        }
-    }
 }
 
 /// Refuses ids that the ledger would reject or normalise.
-pub fn ids(operation: &Operation) -> Result<Ids, study::Error> {
+fn ids(operation: &Operation) -> Result<Ids, study::Error> {
     let ids = Ids::new(&operation.id).map_err(|why| operation.error(&operation.id, why.to_string()))?;
     let terms = &operation.terms;
     let members = terms.members.iter().map(|member| &member.id);

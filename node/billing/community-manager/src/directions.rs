@@ -3,6 +3,7 @@
 use community::{Direction, Member, Meter};
 use protocol::request::community::Completeness;
 use protocol::response::books::run::UnstatedDirection;
+use session::Session;
 
 use crate::deployment::Deployment;
 
@@ -11,7 +12,7 @@ const UNKNOWN: &str = "?";
 
 /// The advice for the meters that lack a direction and have a part from the epoch `unbilled` on. It is empty
 /// if there are none.
-pub async fn lines_to_add(deployment: &Deployment, unbilled: u64) -> Vec<String> {
+pub async fn lines_to_add(session: &Session, deployment: &Deployment, unbilled: u64) -> Vec<String> {
     let operation = &deployment.operation;
     let is_needed =
         |meter: &Meter| meter.direction.is_none() && meter.span.end > meter.span.start.max(unbilled);
@@ -20,7 +21,7 @@ pub async fn lines_to_add(deployment: &Deployment, unbilled: u64) -> Vec<String>
         return Vec::new();
     }
 
-    let unstated = ask_node(deployment, unbilled).await.unwrap_or_default();
+    let unstated = ask_node(session, deployment, unbilled).await.unwrap_or_default();
     let mut lines = vec![format!(
         "A final run needs each meter's direction: \"drawn\", \"fed-in\", \"both\" or \"net\". Stating it changes no billed \
          month. Give these members in {} these `meters`:",
@@ -75,13 +76,17 @@ fn seen<'a>(unstated: &'a [UnstatedDirection], member: &Member, meter: &Meter) -
 }
 
 /// `None` if the node can't compute the next month to bill, as before the first `apply`.
-async fn ask_node(deployment: &Deployment, unbilled: u64) -> Option<Vec<UnstatedDirection>> {
+async fn ask_node(
+    session: &Session,
+    deployment: &Deployment,
+    unbilled: u64,
+) -> Option<Vec<UnstatedDirection>> {
     let terms = &deployment.operation.terms;
     let month = terms.calendar.month(unbilled.max(terms.start));
     let request = Completeness::new(deployment.ids.community(), month);
     // The node holds each request until it is done, or for two seconds.
     loop {
-        if let Some(checked) = deployment.client.fetch(0, &request).await.ok()?.result {
+        if let Some(checked) = session.fetch(0, &request).await.ok()?.result {
             return Some(checked.completeness.unstated_direction);
         }
     }

@@ -1,4 +1,4 @@
-//! Dates and prices of the terms, in the words of the community file.
+//! Dates and prices of the terms, in the words of the community file, and parts of messages.
 
 use community::{PriceRule, Rate, Schedule, Span, Terms, When};
 use jiff::civil::Time;
@@ -6,6 +6,12 @@ use jiff::civil::Time;
 /// How many millionths a unit has, and its name.
 pub(crate) type Unit<'a> = (f64, &'a str);
 pub(crate) const PERCENT: Unit<'static> = (1e4, "%");
+
+/// The maximum number of meters that a message about an import names.
+pub(crate) const MAX_METERS: usize = 50;
+
+/// What is said of production that seems to be read as consumption.
+pub(crate) const SOLAR: &str = "is read as drawn, but is zero at night and peaks at noon like a solar roof";
 
 /// Cents, if the currency has hundredths.
 pub(crate) fn price_unit(terms: &Terms) -> Unit<'_> {

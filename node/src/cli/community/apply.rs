@@ -11,6 +11,7 @@ use gridseal_client::Connector;
 use ledger::Role;
 use terminal::text::say;
 
+use super::differences;
 use super::target::Target;
 
 /// Make the cluster match the file: members, meters, agreements, sharing and prices.
@@ -31,9 +32,9 @@ pub(super) struct Command {
 
 impl Command {
     pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
-        let deployment = self.target.open(&self.file, Role::Operator, connector).await?;
+        let (session, deployment) = self.target.open(&self.file, Role::Operator, connector).await?;
         let series = deployment.operation.series()?;
-        let comparison = Comparison::of(&deployment, &series).await?;
+        let comparison = Comparison::of(&session, &deployment, &series).await?;
         comparison.keep_default_meters(&deployment)?;
         if let Some(names) = comparison
             .exposed_names(&deployment)
@@ -44,13 +45,17 @@ impl Command {
                 self.file.display()
             )));
         }
-        comparison.print(&deployment);
+        differences::print(&comparison, &deployment);
         if comparison.plan.is_empty() {
             return Ok(());
         }
-        execute(&deployment, &comparison.plan).await?;
-        if !Comparison::of(&deployment, &series).await?.plan.is_empty() {
-            return Err(conflict(&deployment));
+        execute(&session, &deployment, &comparison.plan).await?;
+        if !Comparison::of(&session, &deployment, &series)
+            .await?
+            .plan
+            .is_empty()
+        {
+            return Err(conflict(&deployment).into());
         }
         say(&format!("Applied: the cluster matches {}.", self.file.display()));
         Ok(())

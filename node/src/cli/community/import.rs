@@ -7,14 +7,15 @@ use std::sync::Arc;
 
 use causes::Failure;
 use clap::Args;
-use community_manager::deployment::FILE;
+use community_manager::deployment::{Deployment, FILE};
 use community_manager::import::directions::Directions;
-use community_manager::import::{Community, current_epoch, sealed_before};
+use community_manager::import::{assets, current_epoch, remaining_gaps, sealed_before, spans, unknown_note};
 use formatting::thousands;
 use gridseal_client::Connector;
 use import::{Files, tidy};
 use ledger::Role;
 use meters::{Clock, Layout};
+use session::Session;
 use session::seal_right::{self, Sealer};
 use terminal::{outln, text};
 use upload::certification;
@@ -61,14 +62,8 @@ impl Command {
                 path.display()
             )));
         }
-        let deployment = self.target.open(file, Role::Metering, connector).await?;
-        let community = Community {
-            operation: &deployment.operation,
-            file,
-            ids: &deployment.ids,
-            client: &deployment.client,
-        };
-        self.import.run(&community, paths).await
+        let (session, deployment) = self.target.open(file, Role::Metering, connector).await?;
+        self.import.run(&session, &deployment, paths).await
     }
 }
 
@@ -92,17 +87,21 @@ struct Selection {
 
 impl CommunityImport {
     /// Imports these files; without any, those of the community's file.
-    async fn run(&self, community: &Community<'_>, paths: &[PathBuf]) -> Result<(), Failure> {
-        let client = community.client;
-        let terms = &community.operation.terms;
+    async fn run(
+        &self,
+        session: &Session,
+        deployment: &Deployment,
+        paths: &[PathBuf],
+    ) -> Result<(), Failure> {
+        let terms = &deployment.operation.terms;
         let Selection {
             paths,
             mut layouts,
             entries,
-        } = self.sources(community, paths)?;
+        } = self.sources(deployment, paths)?;
         let conflicts = self.settings.conflicts.get()?;
-        let spans = community.spans();
-        let now = current_epoch(client).await?;
+        let spans = spans(terms);
+        let now = current_epoch(session).await?;
         let unseen = || (BTreeMap::<Arc<str>, bool>::new(), 0_i128, Directions::new(terms));
         let Survey {
             counts,
@@ -124,7 +123,9 @@ impl CommunityImport {
                 is_own && value.epoch < now
             },
         )?;
-        directions.check()?;
+        for warning in directions.check()? {
+            text::note(&format!("warning: {warning}"));
+        }
         review.lines().iter().for_each(|line| text::note(line));
         if future > 0 {
             text::note(&format!(
@@ -134,16 +135,18 @@ impl CommunityImport {
         }
         let (own, unknown): (Vec<&str>, Vec<&str>) =
             is_listed.keys().map(|id| &**id).partition(|id| is_listed[*id]);
-        let unknown_note = community.unknown_note(&unknown);
+        let unknown_note = unknown_note(deployment, &unknown);
         let (Some(first), Some(last)) = (counts.keys().next(), counts.keys().next_back()) else {
             return Err(unknown_note.map_or_else(
                 || upload::Error::NoValues { files: paths.len() }.into(),
                 Failure::usage,
             ));
         };
-        unknown_note.iter().for_each(|line| text::note(line));
+        if let Some(note) = unknown_note {
+            text::note(&note.printed());
+        }
 
-        let assets = community.assets(&own).await?;
+        let assets = assets(session, deployment, &own).await?;
         let files = Sources {
             files: Files {
                 paths: &paths,
@@ -152,14 +155,14 @@ impl CommunityImport {
                 conflicts: &conflicts,
             },
             layouts: &layouts,
-            clock: Clock::of(Some(&community.operation.time_zone)),
+            clock: Clock::of(Some(&deployment.operation.time_zone)),
             may_overlap: review.may_overlap,
             has_partial_values: review.has_partial_values,
         };
-        let sealer = seal_right::sealer(client).await?;
+        let sealer = seal_right::sealer(session).await?;
         let sealed_before = sealed_before(sealer, now)?;
         let booking = Booking {
-            session: client,
+            session,
             sources: &files,
             counts: &counts,
             consent: &self.settings.conflicts.consent(),
@@ -171,10 +174,12 @@ impl CommunityImport {
         outcome::note_totals(&booked);
         let (due, recent): (BTreeSet<u64>, BTreeSet<u64>) =
             counts.keys().partition(|epoch| **epoch < sealed_before);
-        certification::wait(client, due, &files.clock).await?;
+        certification::wait(session, due, &files.clock).await?;
         // The late values are now covered by new seals.
         booked.late = 0;
-        community.note_gaps(&review, *first..last + 1).await;
+        for line in remaining_gaps(session, deployment, &review, *first..last + 1).await {
+            text::note(&line);
+        }
 
         if self.json {
             let mut summary = booked.json(estimated);
@@ -202,8 +207,8 @@ impl CommunityImport {
     }
 
     /// The command line overrides the community's file.
-    fn sources(&self, community: &Community<'_>, paths: &[PathBuf]) -> Result<Selection, Failure> {
-        let operation = community.operation;
+    fn sources(&self, deployment: &Deployment, paths: &[PathBuf]) -> Result<Selection, Failure> {
+        let operation = &deployment.operation;
         let mut sources = Vec::new();
         for path in paths {
             sources.push((path.clone(), operation.layout_for(path)?, 0));
@@ -216,7 +221,7 @@ impl CommunityImport {
         if sources.is_empty() {
             return Err(Failure::usage(format!(
                 "{} has no `files`: list the meter files there, or name them on the command line",
-                community.file.display()
+                deployment.file.display()
             )));
         }
         for (_, layout, _) in &mut sources {

@@ -2,6 +2,7 @@
 
 mod apply;
 mod bill;
+mod differences;
 mod import;
 mod plan;
 mod target;

@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use causes::Failure;
 use clap::Args;
-use community_manager::deployment::{Deployment, ids};
+use community_manager::deployment::Deployment;
 use gridseal_client::Connector;
 use ledger::Role;
 use protocol::request::cluster;
-use session::{rules, totals};
-use study::Operation;
+use session::{Session, rules, totals};
 
 use crate::cli::support::client::Connection;
 
@@ -33,21 +32,20 @@ impl Target {
         file: &Path,
         role: Role,
         connector: &Connector,
-    ) -> Result<Deployment, Failure> {
-        let operation = Operation::read(file, self.variant.as_deref())?;
-        let ids = ids(&operation)?;
+    ) -> Result<(Session, Deployment), Failure> {
+        let deployment = Deployment::read(file, self.variant.as_deref())?;
         let scope = match role {
-            Role::Metering => format!("{}meter/", ids.scope()),
-            _ => ids.scope().to_string(),
+            Role::Metering => format!("{}meter/", deployment.ids.scope()),
+            _ => deployment.ids.scope().to_string(),
         };
 
-        let client = self
+        let session = self
             .connection
             .connect(TIMEOUT, connector)
             .await?
             .needing(role, Some(&scope));
-        totals::check_quarter_hours(&client).await?;
-        let status = client.fetch(0, &cluster::Status::new()).await?;
+        totals::check_quarter_hours(&session).await?;
+        let status = session.fetch(0, &cluster::Status::new()).await?;
         let in_force = status.rules_in_force();
         if in_force < 3 {
             let remedy = rules::hint(&status.rules).printed();
@@ -55,11 +53,6 @@ impl Target {
                 "a community needs rules 3, but this cluster uses rules {in_force}.{remedy}"
             )));
         }
-        Ok(Deployment {
-            operation,
-            ids,
-            client,
-            file: file.to_owned(),
-        })
+        Ok((session, deployment))
     }
 }

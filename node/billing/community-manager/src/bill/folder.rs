@@ -5,10 +5,11 @@ use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
-use causes::{Failure, at};
 use community::Invoice;
 use config::identity::create_private_dir;
 use session::idempotency::random_key;
+
+use crate::Error;
 
 /// The prefix of a draft invoice's file name.
 pub(crate) const DRAFT: &str = "draft-";
@@ -32,13 +33,13 @@ pub struct Staging(PathBuf);
 
 impl Staging {
     /// Creates the folder in `parent`.
-    pub fn within(parent: &Path) -> Result<Staging, Failure> {
+    pub fn within(parent: &Path) -> Result<Staging, Error> {
         let path = parent.join(format!(".partial-{}", random_key()?));
-        create_private_dir(&path).map_err(at(parent))?;
+        create_private_dir(&path).map_err(Error::at(parent))?;
         Ok(Staging(path))
     }
 
-    pub(crate) fn write(&self, name: &str, content: &str) -> Result<(), Failure> {
+    pub(crate) fn write(&self, name: &str, content: &str) -> Result<(), Error> {
         let path = self.0.join(name);
         let file = OpenOptions::new()
             .write(true)
@@ -47,11 +48,11 @@ impl Staging {
             .mode(0o600)
             .open(&path);
         file.and_then(|mut file| file.write_all(content.as_bytes()))
-            .map_err(at(&path))
+            .map_err(Error::at(&path))
     }
 
     /// Moves the files to `target`. Other files there stay, except the pages of an earlier draft.
-    pub fn publish(self, target: &Path, may_replace: bool) -> Result<(), Failure> {
+    pub fn publish(self, target: &Path, may_replace: bool) -> Result<(), Error> {
         if fs::rename(&self.0, target).is_ok() {
             return Ok(());
         }
@@ -61,19 +62,17 @@ impl Staging {
         for name in new.iter().filter(|name| !may_replace && !name.ends_with(PROOF)) {
             let path = target.join(name);
             if path.exists() && fs::read(&path).ok() != fs::read(self.0.join(name)).ok() {
-                return Err(at(&path)(
-                    "it exists with other contents; choose another --out, or add --force",
-                ));
+                return Err(Error::OtherContents { path });
             }
         }
         for name in old
             .iter()
             .filter(|name| name.starts_with(DRAFT) && name.ends_with(".html"))
         {
-            fs::remove_file(target.join(name)).map_err(at(target))?;
+            fs::remove_file(target.join(name)).map_err(Error::at(target))?;
         }
         new.iter()
-            .try_for_each(|name| fs::rename(self.0.join(name), target.join(name)).map_err(at(target)))
+            .try_for_each(|name| fs::rename(self.0.join(name), target.join(name)).map_err(Error::at(target)))
     }
 }
 
@@ -83,8 +82,8 @@ impl Drop for Staging {
     }
 }
 
-fn names(folder: &Path) -> Result<Vec<String>, Failure> {
-    let entries = fs::read_dir(folder).map_err(at(folder))?;
+fn names(folder: &Path) -> Result<Vec<String>, Error> {
+    let entries = fs::read_dir(folder).map_err(Error::at(folder))?;
     let names = entries.map(|entry| entry.map(|entry| entry.file_name().to_string_lossy().into_owned()));
-    names.collect::<Result<_, _>>().map_err(at(folder))
+    names.collect::<Result<_, _>>().map_err(Error::at(folder))
 }

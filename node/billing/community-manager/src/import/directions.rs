@@ -4,11 +4,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use causes::{Failure, printed};
 use community::{Direction, Meter, Terms};
 use import::tidy;
 use meters::{DailyProfile, Value};
-use terminal::text;
+
+use crate::wording::SOLAR;
+use crate::{Error, WrongDirection};
 
 /// Meters that the refusal names.
 const NAMED: usize = 20;
@@ -20,7 +21,7 @@ struct Seen<'a> {
     profile: DailyProfile,
     /// Whether it has fed in, or is declared to have both directions.
     is_bidirectional: bool,
-    contradiction: Option<String>,
+    contradiction: Option<WrongDirection>,
 }
 
 /// Checks the direction of each value as it is read.
@@ -66,44 +67,40 @@ impl<'a> Directions<'a> {
                 seen.profile.add(time().hour(), value.drawn.max(0));
             }
             Some(declared) if declared.excludes(value.drawn) && seen.contradiction.is_none() => {
-                seen.contradiction = Some(format!(
-                    "has direction = {:?}, but {} Wh {} under {:?} at {}",
-                    declared.name(),
-                    value.drawn.unsigned_abs(),
-                    if value.drawn > 0 { "drawn" } else { "fed in" },
-                    value.label,
-                    time().strftime("%Y-%m-%d %H:%M")
-                ));
+                seen.contradiction = Some(WrongDirection::Contradicted {
+                    meter: Arc::clone(&value.meter),
+                    declared,
+                    drawn_wh: value.drawn,
+                    label: Arc::clone(&value.label),
+                    time: time().strftime("%Y-%m-%d %H:%M").to_string(),
+                });
             }
             Some(_) => {}
         }
     }
 
-    /// Fails if the values so far were probably read in the wrong direction.
-    pub fn check(&self) -> Result<(), Failure> {
-        const SOLAR: &str = "is read as drawn, but is zero at night and peaks at noon like a solar roof";
+    /// Fails if the values so far were probably read in the wrong direction. Otherwise returns any warnings.
+    pub fn check(&self) -> Result<Vec<String>, Error> {
         let findings = self.meters.iter().filter_map(|(id, seen)| {
-            let solar = (!seen.is_bidirectional && seen.profile.is_solar()).then_some(SOLAR);
-            Some(format!("meter {id} {}", seen.contradiction.as_deref().or(solar)?))
+            let is_solar = !seen.is_bidirectional && seen.profile.is_solar();
+            let solar = is_solar.then(|| WrongDirection::Solar {
+                meter: Arc::clone(id),
+            });
+            seen.contradiction.clone().or(solar)
         });
-        let findings: Vec<String> = findings.take(NAMED).collect();
-        if findings.is_empty() {
-            // Bidirectional meters only get a warning, because the user has no declaration with which to
-            // override a refusal.
-            let doubtful = self.meters.iter().filter(|(_, seen)| seen.profile.is_solar());
-            for (id, _) in doubtful.take(NAMED) {
-                text::note(&format!(
-                    "warning: energy of meter {id} {SOLAR}. Before billing, check that its columns or signs aren't swapped"
-                ));
-            }
-            return Ok(());
+        let findings = Vec::from_iter(findings.take(NAMED));
+        if !findings.is_empty() {
+            return Err(Error::WrongDirections(findings));
         }
-        Err(Failure::usage(format!(
-            "{}; nothing was booked. If the file is misread, move it to an entry of its own in `files`, with a layout from \
-             `{save}` (or --flow drawn). If it is right, declare the meter as {{ id = \"…\", direction = \"drawn\" }} \
-             (or \"fed-in\", \"both\", \"net\")",
-            findings.join("; "),
-            save = printed("import --save-layout LAYOUT --flow fed-in FILE")
-        )))
+
+        // Bidirectional meters only get a warning, because the user has no declaration with which to
+        // override a refusal.
+        let doubtful = self.meters.iter().filter(|(_, seen)| seen.profile.is_solar());
+        let warnings = doubtful.take(NAMED).map(|(id, _)| {
+            format!(
+                "energy of meter {id} {SOLAR}. Before billing, check that its columns or signs aren't swapped"
+            )
+        });
+        Ok(warnings.collect())
     }
 }

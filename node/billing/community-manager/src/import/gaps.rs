@@ -13,7 +13,7 @@ use session::Session;
 /// By meter: the whole days that lack values, in the months of a period. `None` if the node doesn't tell this
 /// key.
 pub(crate) async fn in_ledger(
-    client: &Session,
+    session: &Session,
     ids: &Ids,
     terms: &Terms,
     period: &Range<u64>,
@@ -24,7 +24,7 @@ pub(crate) async fn in_ledger(
     while terms.epochs(month).start < period.end {
         let request = Completeness::new(ids.community(), month);
         // The node holds each request until it is done, or for two seconds.
-        let Some(checked) = client.fetch(0, &request).await.ok()?.result else {
+        let Some(checked) = session.fetch(0, &request).await.ok()?.result else {
             continue;
         };
         for meter in checked.completeness.missing {

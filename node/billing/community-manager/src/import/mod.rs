@@ -6,11 +6,10 @@ mod gaps;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::path::Path;
 use std::sync::Arc;
 
-use causes::{Failure, printed};
-use community::layout::Ids;
+use causes::{Command, Message, message};
+use community::Terms;
 use formatting::abridged_list;
 use gridseal_client::ApiRequest;
 use import::tidy;
@@ -18,109 +17,98 @@ use meters::EPOCH_SECONDS;
 use protocol::request::cluster::Genesis;
 use session::Session;
 use session::seal_right::Sealer;
-use study::Operation;
-use terminal::text;
 use upload::lookup;
 use upload::review::Review;
 
-/// Meters that a message names.
-const NAMED: usize = 50;
-
-/// A community, its file and its cluster.
-pub struct Community<'a> {
-    /// What its file says.
-    pub operation: &'a Operation,
-    /// That file.
-    pub file: &'a Path,
-    /// Its ids in the ledger.
-    pub ids: &'a Ids,
-    /// A client of its cluster.
-    pub client: &'a Session,
-}
+use crate::Error;
+use crate::deployment::Deployment;
+use crate::wording::MAX_METERS;
 
 /// By meter: the epochs in which it is a member's.
 type Spans<'a> = BTreeMap<&'a str, Vec<Range<u64>>>;
 
-impl Community<'_> {
-    /// When each of its meters is a member's.
-    pub fn spans(&self) -> Spans<'_> {
-        let mut spans = Spans::new();
-        for meter in self
-            .operation
-            .terms
-            .members
-            .iter()
-            .flat_map(|member| &member.meters)
-        {
-            spans.entry(&meter.id).or_default().push(meter.span.clone());
-        }
-        spans
+/// When each of the community's meters is a member's.
+pub fn spans(terms: &Terms) -> Spans<'_> {
+    let mut spans = Spans::new();
+    for meter in terms.members.iter().flat_map(|member| &member.meters) {
+        spans.entry(&meter.id).or_default().push(meter.span.clone());
+    }
+    spans
+}
+
+/// The lines that name those gaps of the files' period that the ledger has too.
+pub async fn remaining_gaps(
+    session: &Session,
+    deployment: &Deployment,
+    review: &Review,
+    period: Range<u64>,
+) -> Vec<String> {
+    let lines = |spans: &Spans<'_>| {
+        let mut lines = review.gaps(|meter| spans.get(&*tidy(meter)).cloned().unwrap_or_default());
+        lines.extend(absent(spans, &review.meters().collect(), &period));
+        lines
+    };
+    let terms = &deployment.operation.terms;
+    let mut spans = spans(terms);
+    let mut of_files = lines(&spans);
+    if of_files.is_empty() {
+        return of_files;
     }
 
-    /// Names the gaps of the files' period that the ledger has too.
-    pub async fn note_gaps(&self, review: &Review, period: Range<u64>) {
-        let lines = |spans: &Spans<'_>| {
-            let mut lines = review.gaps(|meter| spans.get(&*tidy(meter)).cloned().unwrap_or_default());
-            lines.extend(absent(spans, &review.meters().collect(), &period));
-            lines
-        };
-        let mut spans = self.spans();
-        if lines(&spans).is_empty() {
-            return;
-        }
-        if let Some(gaps) = gaps::in_ledger(self.client, self.ids, &self.operation.terms, &period).await {
-            for (meter, own) in &mut spans {
-                let days = gaps.get(*meter).into_iter().flatten();
-                *own = days
-                    .flat_map(|days| {
-                        own.iter()
-                            .map(|span| span.start.max(days.start)..span.end.min(days.end))
-                    })
-                    .collect();
-            }
-        } else {
-            text::note("the following are gaps of these files only; earlier imports may have filled them");
-        }
-        lines(&spans).iter().for_each(|line| text::note(line));
+    let Some(gaps) = gaps::in_ledger(session, &deployment.ids, terms, &period).await else {
+        let caveat = "the following are gaps of these files only; earlier imports may have filled them";
+        of_files.insert(0, caveat.to_owned());
+        return of_files;
+    };
+    for (meter, own) in &mut spans {
+        let days = gaps.get(*meter).into_iter().flatten();
+        *own = days
+            .flat_map(|days| {
+                own.iter()
+                    .map(|span| span.start.max(days.start)..span.end.min(days.end))
+            })
+            .collect();
+    }
+    lines(&spans)
+}
+
+/// Says that these meters of the files are no member's; `None` without any.
+pub fn unknown_note(deployment: &Deployment, meters: &[&str]) -> Option<Message> {
+    (!meters.is_empty()).then(|| {
+        message!(
+            "not booked, because no member in {} has these meters: {}. For a new or exchanged meter, add it to its member's \
+             `meters`, run `{apply}`, and import again",
+            deployment.file.display(),
+            abridged_list(meters, MAX_METERS);
+            apply = Command::new("community apply")
+        )
+    })
+}
+
+/// The ledger's id for each of these meters, which must exist there.
+pub async fn assets(
+    session: &Session,
+    deployment: &Deployment,
+    meters: &[&str],
+) -> Result<BTreeMap<Arc<str>, Arc<str>>, Error> {
+    let mut assets = BTreeMap::<Arc<str>, Arc<str>>::new();
+    for meter in meters {
+        let asset = deployment.ids.meter(&tidy(meter)).map_err(Error::MeterId)?;
+        assets.insert((*meter).into(), asset.as_str().into());
     }
 
-    /// Says that these meters of the files are no member's; `None` without any.
-    pub fn unknown_note(&self, meters: &[&str]) -> Option<String> {
-        (!meters.is_empty()).then(|| {
-            format!(
-                "not booked, because no member in {} has these meters: {}. For a new or exchanged meter, add it to its member's \
-                 `meters`, run `{community_apply}`, and import again",
-                self.file.display(),
-                abridged_list(meters, NAMED), community_apply = printed("community apply"))
-        })
-    }
-
-    /// The ledger's id for each of these meters, which must exist there.
-    pub async fn assets(&self, meters: &[&str]) -> Result<BTreeMap<Arc<str>, Arc<str>>, Failure> {
-        let mut assets = BTreeMap::<Arc<str>, Arc<str>>::new();
-        for meter in meters {
-            let asset = self
-                .ids
-                .meter(&tidy(meter))
-                .map_err(|error| Failure::usage(error.to_string()))?;
-            assets.insert((*meter).into(), asset.as_str().into());
-        }
-        let new = lookup::new_meters(self.client, assets.values().map(|id| &**id)).await?;
-        let new: Vec<&str> = meters
+    let new = lookup::new_meters(session, assets.values().map(|id| &**id)).await?;
+    if !new.is_empty() {
+        let missing = meters
             .iter()
             .copied()
-            .filter(|meter| new.contains(&&*assets[*meter]))
-            .collect();
-        if !new.is_empty() {
-            return Err(Failure::refused(format!(
-                "the cluster lacks these meters of {}: {}; nothing was booked. Run `{community_apply}` first",
-                self.file.display(),
-                abridged_list(&new, NAMED),
-                community_apply = printed("community apply")
-            )));
-        }
-        Ok(assets)
+            .filter(|meter| new.contains(&&*assets[*meter]));
+        return Err(Error::MissingMeters {
+            file: deployment.file.clone(),
+            meters: missing.map(str::to_owned).collect(),
+        });
     }
+    Ok(assets)
 }
 
 /// Names the meters that should have values in the files' period, and have none.
@@ -130,27 +118,26 @@ fn absent(spans: &Spans<'_>, present: &BTreeSet<&str>, period: &Range<u64>) -> O
         .iter()
         .filter(|(meter, spans)| !present.contains(*meter) && spans.iter().any(overlaps));
     let absent: Vec<&str> = absent.map(|(meter, _)| *meter).collect();
-    (!absent.is_empty()).then(|| format!("these files have no values of: {}", abridged_list(&absent, NAMED)))
+    (!absent.is_empty()).then(|| {
+        format!(
+            "these files have no values of: {}",
+            abridged_list(&absent, MAX_METERS)
+        )
+    })
 }
 
 /// The first epoch that is too recent to be sealed.
-pub fn sealed_before(sealer: Sealer, now: u64) -> Result<u64, Failure> {
+pub fn sealed_before(sealer: Sealer, now: u64) -> Result<u64, Error> {
     match sealer {
         Sealer::Client => Ok(now),
         Sealer::Nodes { grace } => Ok(now.saturating_sub(grace)),
-        Sealer::Nobody => Err(Failure::refused(
-            "nobody would seal these values, so nothing was booked. The admins can turn on automatic sealing with \
-             `access.setSealPolicy`, or grant this key the role `operator` on `*`"
-                .to_owned(),
-        )),
+        Sealer::Nobody => Err(Error::NobodySeals),
     }
 }
 
 /// The current epoch according to the ledger's time.
-pub async fn current_epoch(client: &Session) -> Result<u64, Failure> {
-    let answer = client.call(0, &ApiRequest::of(&Genesis::new())).await?;
-    let now = answer
-        .now
-        .ok_or_else(|| Failure::broken("the node's answer lacks the ledger's time".to_owned()))?;
+pub async fn current_epoch(session: &Session) -> Result<u64, Error> {
+    let answer = session.call(0, &ApiRequest::of(&Genesis::new())).await?;
+    let now = answer.now.ok_or(Error::NoLedgerTime)?;
     Ok(now / (EPOCH_SECONDS.unsigned_abs() * 1_000))
 }

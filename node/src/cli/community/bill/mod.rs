@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::{Accepted, Failure, Kind, Report, complete};
+use ::causes::{Accepted, Explain as _, Failure, Kind, Report, complete};
 use clap::Args;
 use community::{Invoice, Month};
 use community_manager::apply;
@@ -13,13 +13,15 @@ use community_manager::bill::folder::Staging;
 use community_manager::bill::run::Requests;
 use community_manager::bill::{checks, warnings};
 use community_manager::deployment::{self, Deployment};
+use community_manager::obstacle::ObstacleKind;
 use gridseal_client::Connector;
 use ledger::Role;
 use proofs::bill::invoice::{self, kwh};
 use proofs::table;
 use protocol::request::cluster;
 use protocol::response::books::run::{BillingRun, FILE_CAUSES, MISSING_VALUES, MeterDays, NODE_CAUSES};
-use serde_json::json;
+use serde_json::{Value, json};
+use session::Session;
 use terminal::{causes, outln, text};
 
 use super::target::Target;
@@ -101,14 +103,14 @@ impl Command {
         } else {
             Role::Reader
         };
-        let deployment = self.target.open(&self.file, role, connector).await?;
-        let mut requests = Requests::new(&deployment, self.month);
+        let (session, deployment) = self.target.open(&self.file, role, connector).await?;
+        let mut requests = Requests::new(&session, &deployment, self.month);
         let mut folder = self.out.join(self.month.to_string());
         match requests.recorded().await? {
             Some(run) if self.is_final => return Err(self.billed_twice(run.number)),
             Some(_) => {}
-            None if self.is_final && folder.exists() => return Err(unrecorded(&deployment, &folder).await),
-            None => apply::update_prices(&deployment).await?,
+            None if self.is_final && folder.exists() => return Err(unrecorded(&session, &folder).await),
+            None => apply::update_prices(&session, &deployment).await?,
         }
         // A folder that can't be written must fail before anything is recorded.
         let staging = Staging::within(&self.out)?;
@@ -125,7 +127,7 @@ impl Command {
             requests.run_request()
         };
         let mut run = requests.run(&request, self.timeout()).await?;
-        let remarks = self.review(&deployment, &requests, &run).await?;
+        let remarks = self.review(&session, &deployment, &requests, &run).await?;
         for warning in &remarks.warnings {
             text::note(&format!("warning: {warning}"));
         }
@@ -138,7 +140,7 @@ impl Command {
             causes::print(&remarks.causes);
         }
         if run.recorded {
-            let written = write_recorded(&deployment, &mut requests, &run, &staging).await;
+            let written = write_recorded(&session, &deployment, &mut requests, &run, &staging).await;
             written.and_then(|()| staging.publish(&folder, self.force)).inspect_err(|_| {
                 if self.is_final {
                     text::note("The month is billed, but its invoices are not written. Repeat the command without --final.");
@@ -164,32 +166,34 @@ impl Command {
     /// Checks a run, unless it is recorded or can't be final anyway.
     async fn review(
         &self,
+        session: &Session,
         deployment: &Deployment,
         requests: &Requests<'_>,
         run: &BillingRun,
     ) -> Result<Remarks, Failure> {
         let mut remarks = Remarks::default();
-        let obstacle = run.obstacle.as_ref().map(|obstacle| obstacle.code.as_str());
-        if run.recorded || !matches!(obstacle, None | Some("missing_values" | "has_causes")) {
+        let obstacle = run.obstacle.as_ref().map(ObstacleKind::of);
+        if run.recorded || obstacle.is_some_and(|kind| !kind.is_acceptable()) {
             return Ok(remarks);
         }
 
         let operation = &deployment.operation;
         let before = self.month.previous();
         if !self.is_final && !operation.terms.epochs(before).is_empty() {
-            match Requests::new(deployment, before).invoices().await {
+            match Requests::new(session, deployment, before).invoices().await {
                 Ok(invoices) => remarks
                     .previous
                     .extend(invoices.into_iter().map(|one| (one.member.clone(), one))),
-                Err(failure) if failure.kind == Kind::Refused => remarks.warnings.push(format!(
+                Err(error) if error.kind() == Kind::Refused => remarks.warnings.push(format!(
                     "not compared with {before}: {}",
-                    failure.message.printed()
+                    error.message().printed()
                 )),
-                Err(failure) => return Err(failure),
+                Err(error) => return Err(error.into()),
             }
         }
 
         remarks.causes = checks::all(deployment, self.month, run, &requests.all_recorded().await?);
+        complete_reader_advice(&mut remarks.causes);
         remarks.warnings.extend(warnings::of_idle_plants(run));
         remarks
             .warnings
@@ -223,7 +227,7 @@ impl Command {
             return Ok(run);
         }
         let request = requests.final_request(&used);
-        requests.run(&request, self.timeout()).await
+        Ok(requests.run(&request, self.timeout()).await?)
     }
 
     fn billed_twice(&self, number: u32) -> Failure {
@@ -244,11 +248,13 @@ impl Command {
             )))
         };
         let result = match (&run.record, &run.obstacle) {
-            (Some(record), _) => requests.record(record).await,
-            (None, Some(obstacle)) if obstacle.code == "wrong_direction" => refuse(&format!(
-                "values are {CONTRARY}:\n{}\nImport them again with the right `flow` in their layout, or correct `direction` in the file",
-                list(&run.completeness.wrong_direction).join("\n")
-            )),
+            (Some(record), _) => requests.record(record).await.map_err(Failure::from),
+            (None, Some(obstacle)) if ObstacleKind::of(obstacle) == ObstacleKind::WrongDirection => {
+                refuse(&format!(
+                    "values are {CONTRARY}:\n{}\nImport them again with the right `flow` in their layout, or correct `direction` in the file",
+                    list(&run.completeness.wrong_direction).join("\n")
+                ))
+            }
             (None, Some(obstacle)) => refuse(&complete(&obstacle.message, &obstacle.mentions)),
             (None, None) => refuse("the node returned no signed run"),
         };
@@ -368,9 +374,22 @@ impl Command {
     }
 }
 
+/// The meter reader's advice is a part of a cause's fact `error`, where `--json` has it ready to be pasted too.
+fn complete_reader_advice(causes: &mut [Report]) {
+    for cause in causes
+        .iter_mut()
+        .filter(|cause| cause.name == checks::UNREAD_FILE)
+    {
+        cause.message = meters::with_own_advice(&cause.message).printed();
+        if let Some(Value::String(error)) = cause.facts.get_mut("error") {
+            *error = meters::with_own_advice(&*error).printed();
+        }
+    }
+}
+
 /// Explains why a month has a folder, although the ledger has no run for it.
-async fn unrecorded(deployment: &Deployment, folder: &Path) -> Failure {
-    let status = match deployment.client.fetch(0, &cluster::Status::new()).await {
+async fn unrecorded(session: &Session, folder: &Path) -> Failure {
+    let status = match session.fetch(0, &cluster::Status::new()).await {
         Ok(status) => status,
         Err(error) => return error.into(),
     };

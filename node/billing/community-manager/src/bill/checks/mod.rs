@@ -14,6 +14,8 @@ use serde::Serialize;
 
 use crate::deployment::Deployment;
 
+/// The name of the cause that quotes the meter reader's error.
+pub const UNREAD_FILE: &str = "unread-file";
 const UNLISTED_METER: &str = "unlisted-meter";
 
 /// What the files show against a final run.
@@ -64,7 +66,7 @@ impl causes::Cause for Cause {
     fn name(&self) -> &'static str {
         match self {
             Self::AllocationDiffers { .. } => "allocation-differs",
-            Self::UnreadFile { .. } => "unread-file",
+            Self::UnreadFile { .. } => UNREAD_FILE,
             Self::UnlistedMeter { .. } => UNLISTED_METER,
             Self::SolarConsumption { .. } => "solar-consumption",
             Self::ImpliedVat { .. } | Self::SellersWithoutVat { .. } | Self::SellersWithoutTaxId { .. } => {
