@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use causes::{Failure, printed};
+use causes::{Failure};
 use clap::{Args, Subcommand};
 use gridseal_client::{ApiRequest, Connector};
 use ledger::{AssetId, Role};
@@ -13,7 +13,7 @@ use session::idempotency::random_key;
 use session::{Response, Session};
 use terminal::text;
 
-use super::printed_commands::quoted;
+use super::printed_commands::{Printed as _, printable_failure, printed, quoted};
 use super::support::client::Connection;
 use super::support::id::parse_id;
 
@@ -50,7 +50,7 @@ struct Add {
 impl Command {
     pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         let Verb::Add(add) = self.verb;
-        add.run(connector).await.map_err(text::printable_failure)
+        add.run(connector).await.map_err(printable_failure)
     }
 }
 

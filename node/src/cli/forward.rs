@@ -3,19 +3,18 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ::causes::Failure;
+use causes::Failure;
 use admin::plain_text;
 use clap::Args;
 use config::Exposure;
 use forward::Config;
 use gridseal_client::Connector;
 use ledger::Role;
-use terminal::causes;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
-use super::printed_commands::Plain;
 use super::support::client::Connection;
+use crate::cli::printed_causes;
 
 /// Records the readings of a site's meters from MQTT, and books their totals whenever the cluster can be
 /// reached.
@@ -38,7 +37,7 @@ pub(super) struct Forward {
     #[arg(long, value_name = "SECONDS", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=300))]
     timeout: u64,
     /// With plain-text, send the broker's password and the token to other hosts without TLS.
-    #[arg(long, value_name = "NAME", value_parser = causes::names(&[&[Exposure::PLAIN_TEXT]]))]
+    #[arg(long, value_name = "NAME", value_parser = printed_causes::names(&[&[Exposure::PLAIN_TEXT]]))]
     accept: Vec<String>,
     #[command(flatten)]
     connection: Connection,
@@ -105,10 +104,6 @@ impl Forward {
         let client = self
             .connection
             .client(Duration::from_secs(self.timeout), &connector)?;
-        let outcome = {
-            let _plain = Plain::begin();
-            forward::run(&config, &client, stop).await
-        };
-        Ok(outcome?)
+        Ok(forward::run(&config, &client, stop).await?)
     }
 }

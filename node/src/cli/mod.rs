@@ -25,6 +25,7 @@ mod log;
 mod member;
 mod node;
 mod ppa;
+mod printed_causes;
 mod printed_commands;
 mod recover;
 mod role;
@@ -45,6 +46,8 @@ use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
 use gridseal_client::Connector;
+
+use self::printed_commands::{Printed as _};
 
 /// Settles off-grid electricity trades (PPAs) on a replicated ledger, with bills that verify offline.
 #[derive(Debug, Parser)]
@@ -110,8 +113,6 @@ struct ClusterPaths {
 
 /// Runs the command that the process was started with.
 pub fn main() -> ExitCode {
-    ::causes::set_caller(printed_commands::as_called);
-
     let cli = match parse().or_else(|error| action_help(&error).ok_or(error)) {
         Ok(cli) => cli,
         Err(help) => return terminal::help::print(&help, printed_commands::with_program_path),
@@ -131,7 +132,7 @@ pub fn main() -> ExitCode {
         Ok(()) if terminal::output::has_failed() => ExitCode::from(4),
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            terminal::causes::print(&failure.causes);
+            printed_causes::print(&failure.causes);
             terminal::errln!("gridseal: {}", failure.message.printed());
             ExitCode::from(exit_code::of(&failure))
         }

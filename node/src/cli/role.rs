@@ -5,7 +5,7 @@ use std::io::Read as _;
 use std::path::Path;
 use std::time::Duration;
 
-use ::causes::{Accepted, Cause as _, Failure, printed};
+use causes::{Accepted, Cause as _, Failure};
 use admin::cluster_file;
 use admin::grants::{self, KeptGrant, Revocation};
 use clap::builder::PossibleValuesParser;
@@ -23,10 +23,11 @@ use protocol::request::access;
 use protocol::response::books::write::Pending;
 use session::idempotency::random_key;
 use session::{Response, Session};
-use terminal::{causes, outln, text};
+use terminal::{outln, text};
 
-use super::printed_commands::quoted;
+use super::printed_commands::{printable_failure, printed, quoted};
 use super::support::client::{self, Connection};
+use crate::cli::printed_causes;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// How much of a public key's file is read. A valid one is much shorter.
@@ -61,7 +62,7 @@ enum Verb {
         #[command(flatten)]
         change: Change,
         /// Revoke in spite of this cause.
-        #[arg(long, value_name = "NAME", value_parser = causes::names(&[KeptGrant::NAMES]))]
+        #[arg(long, value_name = "NAME", value_parser = printed_causes::names(&[KeptGrant::NAMES]))]
         accept: Vec<String>,
     },
     /// List the admins, and the grants in force that your key may see.
@@ -145,7 +146,7 @@ impl Command {
             Verb::Revoke { change, accept } => change.revoke(&Accepted::from_iter(accept), connector).await,
             Verb::List(list) => list.run(connector).await,
         };
-        outcome.map_err(text::printable_failure)
+        outcome.map_err(printable_failure)
     }
 }
 
@@ -165,7 +166,7 @@ impl Change {
         for role in &self.roles {
             let parameters = serde_json::json!(access::Revoke::new(&self.to, role, self.on.to_string()));
             if let Some(revocation) = Revocation::of_call(access::Revoke::NAME, &parameters) {
-                causes::note_accepted(&revocation.check(&client, accepted).await?);
+                printed_causes::note_accepted(&revocation.check(&client, accepted).await?);
             }
         }
 

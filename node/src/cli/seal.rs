@@ -18,6 +18,7 @@ use terminal::{outln, text};
 
 use super::support::client;
 use super::support::period::{PeriodOptions, check_epoch_numbers};
+use crate::cli::printed_commands::{Printed as _, printable_failure};
 
 /// How long a request is retried.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -71,7 +72,7 @@ impl Command {
         self.connection
             .needs(Role::Operator, Some(self.under.as_deref().unwrap_or("*")));
 
-        self.seal(connector).await.map_err(text::printable_failure)
+        self.seal(connector).await.map_err(printable_failure)
     }
 
     async fn seal(mut self, connector: &Connector) -> Result<(), Failure> {

@@ -255,10 +255,7 @@ impl<'a> Booking<'a> {
             .consent
             .decide(ahead.planner.findings, self.sources, Undone::All)?;
         for report in &accepted {
-            let note = format!("accepted {}: {}.", report.name, report.message);
-            self.session
-                .reporter()
-                .note(Message::from(note).mentioning(&report.mentions));
+            self.session.reporter().note(report.acceptance());
         }
         Ok((changes, accepted.into_iter().map(|report| report.name).collect()))
     }

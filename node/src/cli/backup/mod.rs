@@ -21,11 +21,11 @@ use ledger::NodeId;
 use serde_json::json;
 use server::base::seams::{Clock as _, SystemClock};
 use server::cluster::recovery;
-use terminal::{errln, outln, text};
+use terminal::{errln, outln};
 
 use super::ClusterPaths;
 use super::support::{client, cluster_paths};
-use crate::cli::printed_commands::reporter;
+use crate::cli::printed_commands::{Printed as _, printable_failure, reporter};
 
 /// Write a consistent copy of a node's ledger into a new directory. Run it on the node's machine; the node
 /// can keep running.
@@ -112,7 +112,7 @@ impl Backup {
         };
         // The error may quote the node.
         let copied = copy::up_to(&disk, &staging.path, goal, &repairer).await;
-        let image = copied.map_err(|error| text::printable_failure(error.into()))?;
+        let image = copied.map_err(|error| printable_failure(error.into()))?;
         let missing = goal.and_then(|goal| goal.missing_from(&image));
         if let Some(missing) = &missing {
             self.accept_stale(&format!("node {node} is behind: {missing}"))?;

@@ -9,7 +9,7 @@ mod wrong_direction;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ::causes::{Accepted, Cause as _, Failure, Report};
+use causes::{Accepted, Cause as _, Failure, Report};
 use books::bills::{self, NewBill, SaveOptions, Sent, SentError};
 use clap::Args;
 use gridseal_client::Connector;
@@ -19,7 +19,7 @@ use proofs::bill::{Bill, Cause, Format, Invalid, Period, Proof, Since, Unconfirm
 use protocol::request::{balancing, cluster};
 use session::Session;
 use session::bill::{Fetched, fetch};
-use terminal::{causes, output, text};
+use terminal::{output, text};
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -28,6 +28,8 @@ use super::support::bill_commands::BillCommands;
 use super::support::client;
 use super::support::input_limit::LimitOption;
 use super::support::period::{PeriodOptions, check_epoch_numbers};
+use crate::cli::printed_causes;
+use crate::cli::printed_commands::{complete, printable_failure};
 
 /// How long a request is retried.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -73,7 +75,7 @@ pub(super) struct Command {
     #[arg(
         long,
         value_name = "NAME",
-        value_parser = causes::names(&[Cause::NAMES, advice::TooFewSigners::NAMES, bills::Cause::NAMES]),
+        value_parser = printed_causes::names(&[Cause::NAMES, advice::TooFewSigners::NAMES, bills::Cause::NAMES]),
         hide_possible_values = true
     )]
     accept: Vec<String>,
@@ -117,7 +119,7 @@ impl Command {
     pub(super) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         self.connection.needs(Role::Reader, Some(&self.asset));
 
-        self.make(connector).await.map_err(text::printable_failure)
+        self.make(connector).await.map_err(printable_failure)
     }
 
     async fn make(mut self, connector: &Connector) -> Result<(), Failure> {
@@ -287,7 +289,7 @@ impl Command {
         check_epoch_numbers(client, &proof.period, proof.genesis.epoch_ms).await?;
         advice::print_notes(&notes);
         if let Some(why) = bill.why_no_amount() {
-            let why = ::causes::complete(why, &proofs::bill::mentions());
+            let why = complete(why, &proofs::bill::mentions());
             text::note(&format!("warning: {why}"));
         }
 
@@ -328,11 +330,11 @@ impl Command {
             bill = Bill::of(proof).map_err(invalid)?;
         }
         if !is_draft {
-            causes::note_accepted(reports);
+            printed_causes::note_accepted(reports);
             return Ok(bill);
         }
         if self.draft {
-            causes::print(&open);
+            printed_causes::print(&open);
             if let Some(why) = not_final {
                 text::note(&format!("warning: {why}."));
             }
@@ -354,7 +356,7 @@ impl Command {
                 &open,
             ));
         };
-        causes::print(&open);
+        printed_causes::print(&open);
         let waiting = if self.wait {
             ""
         } else {

@@ -24,10 +24,10 @@ use session::Session;
 use session::epoch_clock::EpochClock;
 use session::wait_notice::noting_missing_leader;
 use session::{idempotency, seal_right, sealing};
-use terminal::{outln, text};
+use terminal::{outln};
 use upload::lookup::{Lookup, new_meters};
 
-use super::printed_commands::quoted;
+use super::printed_commands::{Printed as _, printable_failure, quoted};
 use super::support::id::parse_id;
 use super::support::zone::ZoneOption;
 use super::support::{client, period};
@@ -110,7 +110,7 @@ impl Book {
             }
             Err(failure) => Err(failure),
         };
-        outcome.map_err(|failure| text::printable_failure(stage.explain(failure)))
+        outcome.map_err(|failure| printable_failure(stage.explain(failure)))
     }
 
     async fn book(&self, session: &Session, stage: &mut Stage) -> Result<(), Failure> {

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use admin::reachability::{self, Nodes};
-use causes::{Command, Failure, printed};
+use causes::{Command, Failure};
 use clap::Args;
 use gridseal_client::{ApiRequest, Connector};
 use protocol::request;
@@ -25,6 +25,7 @@ use self::word::Word;
 use super::fault_wording::Faults;
 use super::support::client;
 use crate::cli::support::client::keyless;
+use crate::cli::printed_commands::{Printed as _, printed};
 
 const PATH: &str = "/api/break";
 /// How long all nodes together may take to answer, to elect a leader, and to catch up after a fault.

@@ -1,7 +1,7 @@
 //! Shows the notes on writes to contracts. A node sees only the action of a signed request, so the rest of it
 //! is reviewed here.
 
-use causes::{Command, Message, complete};
+use causes::{Command, Message};
 use gridseal_client::ApiRequest;
 use protocol::Call as _;
 use protocol::input::{Json, parse};
@@ -13,6 +13,7 @@ use session::ppas;
 use session::{Response, Session};
 
 use super::write_notes::{fetch_clock, items};
+use crate::cli::printed_commands::{Printed as _, complete};
 
 /// A merit order may have a note on each of thousands of contracts.
 const MAX_NOTES: usize = 10;

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::parameters::units;
-use causes::{Command, printed};
+use causes::{Command};
 use protocol::input::suggest::nearest;
 use protocol::request;
 use protocol::spec::Param;
 use serde_json::Value;
 
-use crate::cli::printed_commands::with_program_path;
+use crate::cli::printed_commands::{Printed as _, printed, with_program_path};
 
 /// The help of an action, or the error for an unknown one.
 pub(super) fn of(action: &str) -> Result<String, String> {

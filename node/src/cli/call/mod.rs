@@ -11,7 +11,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::{Accepted, Cause as _, Failure, printed};
+use causes::{Accepted, Cause as _, Failure};
 use admin::grants::{KeptGrant, Revocation};
 use admin::reachability::check_listening;
 use admin::signing::BACKUP_WARNING;
@@ -30,11 +30,13 @@ use session::epoch_clock::EpochClock;
 use session::idempotency::random_key;
 use session::wait_notice::with_notices;
 use terminal::help::fitted;
-use terminal::{causes, output, text};
+use terminal::{output, text};
 
 use self::parameters::{local_times, numbers, units};
 use super::support::client::{Credentials, addresses, print};
 use crate::cli::support::client::keyless;
+use crate::cli::printed_causes;
+use crate::cli::printed_commands::{Printed as _, printed};
 
 /// The default number of seconds to keep retrying.
 const DEFAULT_TIMEOUT_S: u64 = 20;
@@ -89,7 +91,7 @@ pub(super) struct Call {
     #[arg(long, value_name = "SECONDS")]
     patience: Option<u64>,
     /// Send the request in spite of this cause.
-    #[arg(long, value_name = "NAME", value_parser = causes::names(&[numbers::Slip::NAMES, KeptGrant::NAMES]))]
+    #[arg(long, value_name = "NAME", value_parser = printed_causes::names(&[numbers::Slip::NAMES, KeptGrant::NAMES]))]
     accept: Vec<String>,
     /// Print compact JSON on one line.
     #[arg(long)]
@@ -178,9 +180,9 @@ impl Call {
             if self.json
                 && let Err(admin::Error::KeptGrants { open }) = &checked
             {
-                causes::print_json(open);
+                printed_causes::print_json(open);
             }
-            causes::note_accepted(&checked?);
+            printed_causes::note_accepted(&checked?);
         }
         let key = match self.idempotency_key.or(no_file.clone()) {
             _ if api::reads(&action) => None,
@@ -234,11 +236,11 @@ fn check_numbers(
     let open = accepted.open(&findings.causes);
     if !open.is_empty() {
         if prints_json {
-            causes::print_json(&open);
+            printed_causes::print_json(&open);
         }
         return Err(Failure::stopped("nothing was sent", &open));
     }
-    causes::note_accepted(&findings.causes);
+    printed_causes::note_accepted(&findings.causes);
     Ok(findings.warnings)
 }
 
@@ -451,7 +453,7 @@ mod tests {
             &["@/no/such/file"],
         ] {
             assert!(
-                parsed(bad).is_err_and(|failure| failure.kind == ::causes::Kind::Usage),
+                parsed(bad).is_err_and(|failure| failure.kind == causes::Kind::Usage),
                 "{bad:?}"
             );
         }
@@ -473,7 +475,7 @@ mod tests {
             assert_eq!(kind(file, content.as_bytes()).ok(), found, "{file}: {content}");
         }
         let Err(Failure {
-            kind: ::causes::Kind::Usage,
+            kind: causes::Kind::Usage,
             message,
             ..
         }) = kind("a.xlsx", b"PK\x03")

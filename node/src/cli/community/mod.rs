@@ -10,7 +10,8 @@ mod target;
 use causes::Failure;
 use clap::{Args, Subcommand};
 use gridseal_client::Connector;
-use terminal::text;
+
+use crate::cli::printed_commands::{printable_failure};
 
 /// Operate the community of a study's file: enter it in a cluster, import its meter values, and bill it.
 #[derive(Debug, Args)]
@@ -35,6 +36,6 @@ impl Community {
             Command::Import(command) => command.run(connector).await,
             Command::Bill(command) => command.run(connector).await,
         };
-        result.map_err(text::printable_failure)
+        result.map_err(printable_failure)
     }
 }

@@ -22,6 +22,7 @@ use upload::wording::values;
 
 use crate::cli::support::client;
 use crate::cli::support::period::check_epoch_numbers;
+use crate::cli::printed_commands::{Printed as _};
 
 /// The options that need files. They are refused, because one such as `--flow` would seem to limit what is
 /// cleared.

@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
-use ::causes::Failure;
+use causes::Failure;
 use import::{Counts, Findings, Overruled};
 use meters::{Draft, Layout, Value};
-use terminal::{causes, output, text};
+use terminal::{output, text};
 use upload::consent::Consent;
 use upload::reading::{name, read};
 use upload::sources::Sources;
@@ -13,6 +13,7 @@ use upload::{Undone, wording};
 
 use super::figures::Preview;
 use crate::cli::support::import_options::outcome;
+use crate::cli::printed_causes;
 
 /// Bytes that are printed at once.
 const ENOUGH: usize = 64 * 1024;
@@ -41,7 +42,7 @@ pub(super) fn run(
         let accepted = consent
             .decide(findings, sources, Undone::Preview)
             .inspect_err(|error| outcome::print_causes(error, json))?;
-        causes::note_accepted(&accepted);
+        printed_causes::note_accepted(&accepted);
 
         // Energy that several files have counts once.
         preview = Preview::default();

@@ -25,6 +25,7 @@ use self::figures::Preview;
 use super::support::client::{self, Credentials};
 use super::support::import_options::{Settings, outcome};
 use super::support::meter_client;
+use crate::cli::printed_commands::{Printed as _, printable_failure};
 
 /// Book the values of meter files: CSV and spreadsheets of grid operators, MSCONS, NEM12, Green Button.
 ///
@@ -75,7 +76,7 @@ impl Import {
     pub(super) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         self.credentials.needs(Role::Metering, self.undo.clear.as_deref());
 
-        self.import(connector).await.map_err(text::printable_failure)
+        self.import(connector).await.map_err(printable_failure)
     }
 
     async fn connect(&self, connector: &Connector) -> Result<Session, Failure> {

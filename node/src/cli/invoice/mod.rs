@@ -7,16 +7,18 @@ mod wording;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use ::causes::{Accepted, Cause as _, Failure, Report, at};
+use causes::{Accepted, Cause as _, Failure, Report, at};
 use books::invoices::{self, Cause, Prepared, Request};
 use clap::Args;
 use jiff::civil::Date;
 use serde_json::json;
-use terminal::{causes, output, text};
+use terminal::{output, text};
 
 use super::support::bill_commands::BillCommands;
 use super::support::client;
 use super::support::input_limit::LimitOption;
+use crate::cli::printed_causes;
+use crate::cli::printed_commands::{Printed as _, printable_failure};
 
 /// Write a seller's invoice to one buyer, with a number, addresses, VAT and a fee. No node is contacted.
 ///
@@ -61,7 +63,7 @@ pub(super) struct Command {
     #[arg(long)]
     amend: bool,
     /// Write the invoice despite this cause, which its page then names. It can be repeated.
-    #[arg(long, value_name = "NAME", value_parser = causes::names(&[Cause::NAMES]))]
+    #[arg(long, value_name = "NAME", value_parser = printed_causes::names(&[Cause::NAMES]))]
     accept: Vec<String>,
     /// Print the amounts for a bookkeeping program. Without --out this is a preview, which has "draft": true
     /// if the invoice would be refused.
@@ -80,7 +82,7 @@ impl Command {
             (Some(proof), Some(letterhead), Some(number)) => self.make(proof, letterhead, number.trim()),
             _ => write_example(self.example.as_deref().unwrap_or(Path::new("-"))),
         };
-        outcome.map_err(text::printable_failure)
+        outcome.map_err(printable_failure)
     }
 
     fn make(&self, proof_file: &Path, letterhead_file: &Path, number: &str) -> Result<(), Failure> {
@@ -124,7 +126,7 @@ impl Command {
         let open = Accepted::from_iter(&prepared.invoice.accepted).open(&reports);
         self.issue(&prepared, &open, refused)?;
 
-        causes::note_accepted(&Vec::from_iter(
+        printed_causes::note_accepted(&Vec::from_iter(
             reports.into_iter().filter(|report| !open.contains(report)),
         ));
         for doubt in letterheads.doubts(&supply.buyer) {
@@ -162,7 +164,7 @@ impl Command {
             (Some(out), Some(conflict)) => return Err(refusal::of_conflict(conflict, Some(out))),
             (Some(_), None) if !open.is_empty() => {
                 if self.json {
-                    causes::print_json(open);
+                    printed_causes::print_json(open);
                 }
                 return Err(Failure::stopped("no invoice was written", open));
             }
@@ -179,7 +181,7 @@ impl Command {
                 refusal::of_conflict(conflict, None).message.printed()
             ));
         }
-        causes::print(open);
+        printed_causes::print(open);
         Ok(())
     }
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use admin::member_files::MemberFiles;
 use admin::time_zone::{self, UTC};
 use admin::{cards, dial_out, fixed_settings};
-use causes::{Failure, at, printed};
+use causes::{Failure, at};
 use clap::Args;
 use config::Cluster;
 use config::identity::card::{Card, Founders, SignedCard};
@@ -16,6 +16,7 @@ use proofs::table;
 use terminal::{errln, outln};
 
 use crate::cli::ClusterPaths;
+use crate::cli::printed_commands::{printed};
 
 /// The default length of an epoch.
 const EPOCH_SECONDS: u64 = 900;

@@ -25,6 +25,7 @@ use self::filter_options::FilterOptions;
 use self::printer::Printer;
 use super::support::log_source::Source;
 use super::support::zone::ZoneOption;
+use crate::cli::printed_commands::{Printed as _, printable_failure};
 
 /// The pause between two requests of --follow.
 const POLL: Duration = Duration::from_millis(500);
@@ -55,7 +56,7 @@ pub(super) struct Command {
 
 impl Command {
     pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
-        self.show(connector).await.map_err(text::printable_failure)
+        self.show(connector).await.map_err(printable_failure)
     }
 
     async fn show(mut self, connector: &Connector) -> Result<(), Failure> {

@@ -11,7 +11,7 @@ use admin::member_files::MemberFiles;
 use admin::members::TIMEOUT;
 use admin::members::admission::{check_members, is_admin, missing_admins};
 use admin::{cards, dial_out, local_nodes, reachability, signing};
-use causes::{Command, Failure, Kind, at, printed};
+use causes::{Command, Failure, Kind, at};
 use config::identity::card::{Card, SignedCard};
 use config::identity::{self, key_x};
 use gridseal_client::Connector;
@@ -25,6 +25,7 @@ use terminal::{errln, outln};
 use crate::cli::support::admin_options::AdminOptions;
 use crate::cli::support::client;
 use crate::cli::support::client::keyless;
+use crate::cli::printed_commands::{Printed as _, printed};
 
 /// How long to wait for a leader if the card can be accepted without one. It allows for an election.
 const KNOWN_CARD_TIMEOUT: Duration = Duration::from_secs(15);

@@ -15,7 +15,7 @@ use admin::members::change::{
 };
 use admin::members::orders::{lead, order};
 use admin::{dial_out, local_nodes, signing};
-use causes::{Failure, Message, printed};
+use causes::{Failure, Message};
 use clap::{Args, Subcommand};
 use config::identity::{self, parse_key_x};
 use config::{Cluster, check_address};
@@ -29,6 +29,7 @@ use terminal::{errln, outln, text};
 
 use super::support::admin_options::AdminOptions;
 use super::support::client;
+use crate::cli::printed_commands::{Printed as _, printed};
 
 /// The message printed when a member's address is registered.
 const MOVED: &str = "is registered at that address; put it into the cluster files as well";

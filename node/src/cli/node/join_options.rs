@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 
 use admin::members::join::Joining;
 use admin::{cluster_file, member_files};
-use causes::{Command, Failure, printed};
+use causes::{Command, Failure};
 use clap::Args;
 use gridseal_client::Connector;
 use terminal::errln;
 
 use crate::cli::ClusterPaths;
-use crate::cli::printed_commands::reporter;
+use crate::cli::printed_commands::{Printed as _, printed, reporter};
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]

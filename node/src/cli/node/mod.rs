@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use admin::cluster_file::{Found, openness};
 use admin::{cards, local_nodes, ownership};
-use causes::{Failure, printed};
+use causes::{Failure};
 use clap::Args;
 use config::identity::{
     Identity, gateway_key_path, has_permit, host_certificate, load_lineage, load_time_zone, node_dir,
@@ -37,9 +37,9 @@ use self::encryption_flags::EncryptionFlags;
 use self::join_options::Join;
 use super::ClusterPaths;
 use super::exit_code;
-use super::printed_commands::Plain;
 use super::support::cluster_paths;
 use super::support::founding_permit::Founding;
+use crate::cli::printed_commands::{Printed as _, printed};
 
 /// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must
 /// raise its alarm.
@@ -171,8 +171,6 @@ impl Node {
             node.backend().enable_fault_injection(channel);
         }
 
-        // Errors go to the log from here on, such as that of a cluster file which was edited.
-        let plain = Plain::begin();
         let stopped = tokio::select! {
             _ = interrupt.recv() => None,
             _ = terminate.recv() => None,
@@ -182,7 +180,6 @@ impl Node {
             why = disk_location::lost(&disk) => Some(why.into()),
         };
         let closed = node.shutdown().await;
-        drop(plain);
 
         match stopped.or(closed.err()) {
             Some(why) => Err(Failure::broken(why.printed())),

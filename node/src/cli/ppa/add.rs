@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use causes::{Command, Failure, printed};
+use causes::{Command, Failure};
 use clap::Args;
 use formatting::{cents, kwh, quantity};
 use gridseal_client::Connector;
@@ -22,7 +22,7 @@ use terminal::text::{self, say};
 
 use super::options::Options;
 use super::{place, resealing};
-use crate::cli::printed_commands::quoted;
+use crate::cli::printed_commands::{Printed as _, printed, quoted};
 use crate::cli::support::id::parse_id;
 
 /// Add a PPA, behind all others of its seller and its buyer in the merit order.

@@ -2,7 +2,7 @@
 
 use std::slice;
 
-use causes::{Command, Failure, complete, printed};
+use causes::{Command, Failure};
 use clap::{ArgGroup, Args};
 use formatting::{cents, kwh, quantity};
 use gridseal_client::Connector;
@@ -20,7 +20,7 @@ use terminal::text::{self, say};
 
 use super::options::Options;
 use super::{resealing, rivals};
-use crate::cli::printed_commands::quoted;
+use crate::cli::printed_commands::{Printed as _, complete, printed, quoted};
 
 /// The length of an id, in characters.
 const LONGEST_ID: usize = 128;

@@ -17,7 +17,7 @@ use terminal::text::say;
 
 use super::options::Options;
 use super::resealing;
-use crate::cli::printed_commands::quoted;
+use crate::cli::printed_commands::{Printed as _, quoted};
 
 /// End a PPA, so that it delivers nothing from a date on. With --from start, it never delivered.
 ///

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use causes::{Command, Failure, printed};
+use causes::{Command, Failure};
 use clap::Args;
 use formatting::{cents, kwh};
 use gridseal_client::Connector;
@@ -24,7 +24,7 @@ use terminal::outln;
 use terminal::text::{self, say};
 
 use super::options::TIMEOUT;
-use crate::cli::printed_commands::quoted;
+use crate::cli::printed_commands::{Printed as _, printed, quoted};
 use crate::cli::support::client::{Connection, print};
 use crate::cli::support::zone::ZoneOption;
 

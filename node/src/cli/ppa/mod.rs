@@ -16,7 +16,8 @@ mod rivals;
 use causes::Failure;
 use clap::{Args, Subcommand};
 use gridseal_client::Connector;
-use terminal::text;
+
+use crate::cli::printed_commands::{printable_failure};
 
 /// Add, change, end, order and list PPAs: the contracts under which a seller delivers energy to a buyer.
 ///
@@ -57,6 +58,6 @@ impl Command {
             Verb::Order(command) => command.run(connector).await,
             Verb::List(command) => command.run(connector).await,
         };
-        result.map_err(text::printable_failure)
+        result.map_err(printable_failure)
     }
 }

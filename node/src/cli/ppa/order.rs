@@ -1,6 +1,6 @@
 //! `gridseal ppa order`: sets the merit order of a seller's sales.
 
-use causes::{Command, Failure, printed};
+use causes::{Command, Failure};
 use clap::Args;
 use gridseal_client::Connector;
 use ppa::booked::Booked;
@@ -18,7 +18,7 @@ use terminal::text::say;
 
 use super::options::Options;
 use super::resealing;
-use crate::cli::printed_commands::quoted;
+use crate::cli::printed_commands::{Printed as _, printed, quoted};
 use crate::cli::support::id::parse_id;
 
 /// Set a seller's merit order: which PPAs are served first when its energy isn't enough for all.

@@ -1,6 +1,6 @@
 //! Tells which PPAs are served before a new one, and how to change that.
 
-use causes::{Command, printed};
+use causes::{Command};
 use ppa::editor::Editor;
 use ppa::merit_order::{later_orders, ranked, split_pool};
 use ppa::pool::{self, Sharing};
@@ -9,7 +9,7 @@ use protocol::response::books::ppa::Ppa;
 use terminal::text::say;
 
 use super::order;
-use crate::cli::printed_commands::quoted;
+use crate::cli::printed_commands::{Printed as _, printed, quoted};
 
 /// `all` are the PPAs of its seller and its buyer, each once.
 pub(super) fn advise(editor: &Editor<'_>, new: &Ppa, all: &[Ppa]) {

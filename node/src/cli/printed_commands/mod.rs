@@ -11,8 +11,9 @@ mod program;
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use ::causes::Command;
+use causes::{Command, Failure, Message};
 use clap::CommandFactory as _;
+use formatting::printable;
 pub(super) use formatting::shell_word as quoted;
 use reporter::Reporter;
 
@@ -26,12 +27,46 @@ static CLI: LazyLock<clap::Command> = LazyLock::new(Cli::command);
 
 static IS_PLAIN: AtomicBool = AtomicBool::new(false);
 
-/// This program's [`::causes::Caller`].
-pub(super) fn as_called(command: &Command) -> String {
+fn as_called(command: &Command) -> String {
     if IS_PLAIN.load(Ordering::Relaxed) {
         return command.to_string();
     }
     connection::remembered().complete(command).line(&program::PATH)
+}
+
+/// What has commands that the user of this process may paste.
+pub(super) trait Printed {
+    /// The text for the terminal. What is stored, logged or sent to others has the displayed form.
+    fn printed(&self) -> String;
+}
+
+impl Printed for Command {
+    fn printed(&self) -> String {
+        as_called(self)
+    }
+}
+
+impl Printed for Message {
+    fn printed(&self) -> String {
+        self.completed(as_called)
+    }
+}
+
+/// The printed form of a command whose words are all fixed, such as `ppa list --all`.
+pub(super) fn printed(words: &'static str) -> String {
+    Command::new(words).printed()
+}
+
+/// The printed form of a text whose commands are kept apart, as in a node's response.
+pub(super) fn complete(text: &str, mentions: &[Command]) -> String {
+    Message::from(text).mentioning(mentions).printed()
+}
+
+/// The same failure with a printed and escaped message, which keeps its line breaks.
+pub(super) fn printable_failure(mut failure: Failure) -> Failure {
+    let text = failure.message.printed();
+    failure.message = Vec::from_iter(text.lines().map(printable)).join("\n").into();
+    failure
 }
 
 /// Shows a library's progress, waits and notes.
@@ -39,7 +74,7 @@ pub(super) fn reporter() -> Reporter {
     terminal::events::printer(as_called)
 }
 
-/// No command is completed while this exists. It is for messages that go to a log or a report, whose readers
+/// No command is completed while this exists. It is for messages that go into a report, whose readers
 /// have another path, key and connection than this process.
 pub(super) struct Plain(());
 

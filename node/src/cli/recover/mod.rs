@@ -12,7 +12,7 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ::causes::{Accepted, Cause as _, Command, Failure, Message, Report, at, printed};
+use causes::{Accepted, Cause as _, Command, Failure, Message, Report, at};
 use admin::recovery::kept::Kept;
 use admin::recovery::losses::LostActions;
 use admin::recovery::members::{self, KeyOrigin, PlannedVoter};
@@ -31,12 +31,13 @@ use ledger::log::generation::{Lineage, Member, Recovery};
 use ledger::{Digest, Genesis, NodeId, PublicKey};
 use raft::FileDisk;
 use server::cluster::recovery::Source;
-use terminal::{causes, errln, outln, text};
+use terminal::{errln, outln, text};
 
 use self::survey::Survey;
 use super::ClusterPaths;
 use super::support::cluster_paths::{self, check_finished};
-use crate::cli::printed_commands::reporter;
+use crate::cli::printed_commands::{Printed as _, printed, reporter};
+use crate::cli::printed_causes;
 
 /// Start a new generation of the cluster from a backup, or from a surviving node after a majority was lost.
 ///
@@ -87,7 +88,7 @@ pub(super) struct Recover {
     #[arg(long, value_name = "FILE")]
     signed: Option<PathBuf>,
     /// Recover, or sign, in spite of this cause.
-    #[arg(long, value_name = "NAME", value_parser = causes::names(&[LostActions::NAMES, RevivedKeys::NAMES]))]
+    #[arg(long, value_name = "NAME", value_parser = printed_causes::names(&[LostActions::NAMES, RevivedKeys::NAMES]))]
     accept: Vec<String>,
     /// Don't ask for confirmation.
     #[arg(long)]
@@ -324,7 +325,7 @@ impl Recover {
         }
 
         // The remedies are repeated too, because revived keys must be revoked after the recovery.
-        causes::note_accepted(found);
+        printed_causes::note_accepted(found);
         for report in found
             .iter()
             .filter(|report| RevivedKeys::NAMES.contains(&report.name.as_str()))

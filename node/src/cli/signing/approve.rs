@@ -1,7 +1,7 @@
 //! `gridseal approve`: signs a pending action or confirms a proposed contract, after checking it against its
 //! digest.
 
-use ::causes::{Accepted, Cause as _, Failure, printed};
+use causes::{Accepted, Cause as _, Failure};
 use admin::grants::{KeptGrant, Revocation};
 use admin::signing::BACKUP_WARNING;
 use clap::Args;
@@ -12,11 +12,13 @@ use protocol::response::books::write::{Pending, Written};
 use server::api::{details, summary, summary_epochs};
 use session::Session;
 use session::pending;
-use terminal::{causes, text};
+use terminal::{text};
 
 use super::context::Calendar;
 use super::shown::Proposal;
 use super::{Connection, explain, say};
+use crate::cli::printed_causes;
+use crate::cli::printed_commands::{Printed as _, printable_failure, printed};
 
 /// The maximum number of values that are listed without `--values`.
 const FEW_VALUES: usize = 20;
@@ -40,7 +42,7 @@ pub(in crate::cli) struct Approve {
     #[arg(long)]
     values: bool,
     /// Sign in spite of this cause.
-    #[arg(long, value_name = "NAME", value_parser = causes::names(&[KeptGrant::NAMES]))]
+    #[arg(long, value_name = "NAME", value_parser = printed_causes::names(&[KeptGrant::NAMES]))]
     accept: Vec<String>,
     #[command(flatten)]
     connection: Connection,
@@ -50,7 +52,7 @@ impl Approve {
     pub(in crate::cli) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         self.connection.credentials.needs(Role::Operator, None);
 
-        self.approve(connector).await.map_err(text::printable_failure)
+        self.approve(connector).await.map_err(printable_failure)
     }
 
     async fn approve(&self, connector: &Connector) -> Result<(), Failure> {
@@ -70,7 +72,7 @@ impl Approve {
         }
         if let Some(revocation) = Revocation::of(&action) {
             let accepted = Accepted::from_iter(self.accept.clone());
-            causes::note_accepted(&revocation.check(&client, &accepted).await?);
+            printed_causes::note_accepted(&revocation.check(&client, &accepted).await?);
         }
 
         let answer = client.submit(&action).await?;

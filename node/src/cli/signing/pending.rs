@@ -16,6 +16,7 @@ use super::context::Calendar;
 use super::shown::Proposal;
 use super::{Connection, explain, say};
 use crate::cli::support::client;
+use crate::cli::printed_commands::{Printed as _, printable_failure};
 
 /// The maximum number of items of each kind that are listed.
 const LISTED: usize = 1000;
@@ -35,7 +36,7 @@ pub(in crate::cli) struct Pending {
 
 impl Pending {
     pub(in crate::cli) async fn run(self, connector: &Connector) -> Result<(), Failure> {
-        self.list(connector).await.map_err(text::printable_failure)
+        self.list(connector).await.map_err(printable_failure)
     }
 
     async fn list(&self, connector: &Connector) -> Result<(), Failure> {

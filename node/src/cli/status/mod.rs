@@ -13,7 +13,7 @@ use admin::status::report::{Report, statuses};
 use admin::status::targets::{Targets, nodes_beyond};
 use admin::status::{Unhealthy, links, tls_rollout};
 use admin::{cluster_file, reachability};
-use causes::{Explain as _, Failure, Kind, complete, printed};
+use causes::{Explain as _, Failure, Kind};
 use clap::Args;
 use gridseal_client::Connector;
 use gridseal_client::address::is_dial_out;
@@ -26,7 +26,7 @@ use session::{certificate, rules};
 use terminal::{outln, text};
 
 use super::support::client;
-use crate::cli::printed_commands::reporter;
+use crate::cli::printed_commands::{Printed as _, complete, printed, reporter};
 use crate::cli::support::client::keyless;
 
 /// How long a call is retried.

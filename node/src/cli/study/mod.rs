@@ -5,18 +5,19 @@ mod certify;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::Failure;
+use causes::Failure;
 use clap::Args;
 use gridseal_client::Connector;
 use proofs::table;
 use reporter::Progress;
 use study::indicators::sum;
 use study::{Assessment, Study};
-use terminal::{causes, outln, text};
+use terminal::{outln, text};
 use tokio::time::Instant;
 
 use super::support;
-use crate::cli::printed_commands::reporter;
+use crate::cli::printed_commands::{Printed as _, printable_failure, reporter};
+use crate::cli::printed_causes;
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
 ///
@@ -54,13 +55,13 @@ pub(super) struct Command {
     certify: certify::Certify,
     /// Go on in spite of this cause, as `accept = ["NAME"]` in the community's file does. The report and the
     /// manifest record it.
-    #[arg(long, value_name = "NAME", conflicts_with = "example", value_parser = causes::names(&[study::CAUSES]))]
+    #[arg(long, value_name = "NAME", conflicts_with = "example", value_parser = printed_causes::names(&[study::CAUSES]))]
     accept: Vec<String>,
 }
 
 impl Command {
     pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
-        self.study(connector).await.map_err(text::printable_failure)
+        self.study(connector).await.map_err(printable_failure)
     }
 
     async fn study(self, connector: &Connector) -> Result<(), Failure> {
@@ -201,7 +202,7 @@ fn example(folder: &Path) -> Result<(), Failure> {
         std::fs::write(path, text).map_err(|error| failed(path, &error))?;
     }
     let file = paths[0].display().to_string();
-    let next = ::causes::Command::new("study").operand(&file).printed();
+    let next = causes::Command::new("study").operand(&file).printed();
     outln!("{file} describes {what}. Change it as you like, then: {next}");
     Ok(())
 }

@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 use admin::cluster_file::running_up::RunningUp;
 use admin::cluster_file::{self, DATA, Found, find_with_data, in_data, other_data};
 use admin::recovery::repeat::Interrupted;
-use causes::{Command, Failure, at, printed};
+use causes::{Command, Failure, at};
 use formatting::shell_word as quoted;
 use gridseal_client::Connector;
 use ledger::Genesis;
 use terminal::errln;
 
 use crate::cli::ClusterPaths;
+use crate::cli::printed_commands::{Printed as _, printed};
 
 /// Like [`cluster_file::find`], for a command that works on a data directory.
 pub(in crate::cli) fn of(place: &ClusterPaths, connector: &Connector) -> Result<Found, Failure> {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use admin::fixed_settings;
-use causes::{Failure, printed};
+use causes::{Failure};
 use clap::Args;
 use config::Cluster;
 use config::identity::{self, IdentityError};
@@ -12,6 +12,8 @@ use ledger::state::rules_version::NEWEST;
 use session::Session;
 use session::rules::{hint, known};
 use terminal::{errln, text};
+
+use crate::cli::printed_commands::{Printed as _, printed};
 
 /// The option of the commands that make a genesis.
 #[derive(Debug, Args)]

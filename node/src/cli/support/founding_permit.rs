@@ -2,20 +2,21 @@
 
 use std::path::Path;
 
-use ::causes::{Cause as _, Command, Failure, Remedy, Report, message};
+use causes::{Cause as _, Command, Failure, Remedy, Report, message};
 use admin::founding::NewCluster;
 use clap::Args;
 use config::Cluster;
 use ledger::{Genesis, NodeId};
 use protocol::response::node::certificate::named;
-use terminal::causes;
+
+use crate::cli::printed_causes;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Founding {
     /// Found the cluster although the node's key has no permit beside it. Only for a cluster that has never
     /// run.
-    #[arg(long, value_name = "NAME", value_parser = causes::names(&[NewCluster::NAMES]))]
+    #[arg(long, value_name = "NAME", value_parser = printed_causes::names(&[NewCluster::NAMES]))]
     accept: Vec<String>,
 }
 
@@ -55,7 +56,7 @@ impl Founding {
         if !self.is_accepted() {
             return Err(Failure::stopped("no node was started", &reports));
         }
-        causes::note_accepted(&reports);
+        printed_causes::note_accepted(&reports);
         Ok(())
     }
 }

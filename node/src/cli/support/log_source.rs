@@ -18,7 +18,7 @@ use terminal::text;
 use super::input_limit::LimitOption;
 use super::{client, cluster_paths};
 use crate::cli::ClusterPaths;
-use crate::cli::printed_commands::reporter;
+use crate::cli::printed_commands::{printable_failure, reporter};
 
 /// How long a node may take to send one chunk.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -61,7 +61,7 @@ impl Source {
         for disk in self.from.iter().flat_map(|from| disk_source::candidates(from)) {
             let manifest = config::identity::backup_manifest_path(&disk);
             let checked = self.limit.get().check_disk(&disk, manifest);
-            checked.map_err(|error| text::printable_failure(error.into()))?;
+            checked.map_err(|error| printable_failure(error.into()))?;
         }
         Ok((path, genesis))
     }

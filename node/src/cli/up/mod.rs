@@ -13,7 +13,7 @@ use std::time::Duration;
 use admin::cluster_file::{self, Found, openness};
 use admin::founding::NewCluster;
 use admin::{adoption, local_nodes, plain_text};
-use causes::{Command, Failure, printed};
+use causes::{Command, Failure};
 use clap::Args;
 use config::{Cluster, api_url, identity};
 use demo::live::{self, Live};
@@ -37,6 +37,7 @@ use super::support::founding_zone::FoundingZone;
 use super::support::seal_check;
 use super::{ClusterPaths, help, printed_commands};
 use crate::cli::support::client::keyless;
+use crate::cli::printed_commands::{Printed as _, printed};
 
 /// How long to wait for exiting nodes to release their ports. A leader may spend five seconds on its
 /// handover.

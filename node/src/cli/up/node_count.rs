@@ -3,11 +3,13 @@
 use std::path::Path;
 
 use admin::cluster_file::{self, Found};
-use causes::{Command, Failure, at, printed};
+use causes::{Command, Failure, at};
 use config::{Cluster, SHIPPED, Tls, identity};
 use gridseal_client::address::is_loopback;
 use terminal::errln;
 use toml::{Table, Value};
+
+use crate::cli::printed_commands::{Printed as _, printed};
 
 const HEADER: &str =
     "# Written by `gridseal up --nodes`. `gridseal up --print-cluster` explains the options.\n";

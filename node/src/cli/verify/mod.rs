@@ -9,7 +9,7 @@ mod wording;
 
 use std::path::{Path, PathBuf};
 
-use ::causes::{Accepted, Cause as _, Failure, Report, printed};
+use causes::{Accepted, Cause as _, Failure, Report};
 use books::files::FileError;
 use books::verify::{Error, TrustedKeys, bill, clearing, community, seals};
 use certifier::results;
@@ -17,13 +17,14 @@ use clap::Args;
 use proofs::bill::ppa_invoice::is_page;
 use proofs::jwks;
 use serde_json::json;
-use terminal::{causes, outln, text};
+use terminal::{outln};
 
-use super::printed_commands::Plain;
+use super::printed_commands::{Plain, Printed as _, printable_failure, printed};
 use super::support::client;
 use super::support::input_limit::LimitOption;
 use super::support::seal_check::{check_seal, trust_genesis};
 use super::support::{conflicts, seal_verdicts};
+use crate::cli::printed_causes;
 
 /// Verify offline a bill, invoices, the proofs from `gridseal call balancing.proof assetId=… epoch=…`, or a
 /// study's folder of results.
@@ -75,7 +76,7 @@ pub(super) struct Verify {
     #[arg(long, value_name = "PROOF")]
     since: Option<PathBuf>,
     /// Call a bill or an invoice valid despite this cause. It can be repeated.
-    #[arg(long, value_name = "NAME", value_parser = causes::names(&[bill::Cause::NAMES]))]
+    #[arg(long, value_name = "NAME", value_parser = printed_causes::names(&[bill::Cause::NAMES]))]
     accept: Vec<String>,
     /// The same as --accept unconfirmed: accept a bill that no quorum has confirmed, and name the epochs whose
     /// terms aren't bound. Its sender may have left epochs out.
@@ -146,7 +147,7 @@ impl Verify {
 
         self.refuse_since("a study's results")?;
         let sizes = self.limit.get().check_results(folder);
-        sizes.map_err(|error| text::printable_failure(error.into()))?;
+        sizes.map_err(|error| printable_failure(error.into()))?;
         match results::check(folder, self.inputs.as_deref(), self.has_keys().then_some(trusted)) {
             Ok(verdict) => self.print(Ok(verdict.words), &[("certified", verdict.is_certified)]),
             Err(failure) => self.print(Err(failure), &[]),
@@ -286,7 +287,7 @@ impl Verify {
 
     /// Prints a verdict, and returns its failure, if any. `flags` are added to its JSON.
     fn print(&self, verdict: Result<String, Failure>, flags: &[(&str, bool)]) -> Result<(), Failure> {
-        let verdict = verdict.map_err(text::printable_failure);
+        let verdict = verdict.map_err(printable_failure);
         let verdict =
             verdict.map(|words| Vec::from_iter(words.split('\n').map(formatting::printable)).join("\n"));
 

@@ -1,28 +1,12 @@
 //! A call of `gridseal` as a list of arguments, so that no id in it can be mistaken for an option.
 
 use std::fmt::{self, Display};
-use std::sync::OnceLock;
 
 use formatting::shell_word;
 use serde::{Deserialize, Serialize};
 
 /// Ends the options of a command line.
 const END_OF_OPTIONS: &str = "--";
-
-/// Writes a command with the path and the connection with which this process was called.
-pub type Caller = fn(&Command) -> String;
-
-static CALLER: OnceLock<Caller> = OnceLock::new();
-
-/// Decides how this process [prints](Command::printed) commands. Only the first call has an effect.
-pub fn set_caller(caller: Caller) {
-    CALLER.get_or_init(|| caller);
-}
-
-/// The [printed](Command::printed) form of a command whose words are all fixed, such as `ppa list --all`.
-pub fn printed(words: &'static str) -> String {
-    Command::new(words).printed()
-}
 
 /// The arguments after the program's name. It displays as a line for a shell that is the same in every process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,15 +87,6 @@ impl Command {
     /// The arguments up to a `--`, after which nothing is an option.
     pub fn leading_arguments(&self) -> &[String] {
         &self.0[..self.end_of_options().unwrap_or(self.0.len())]
-    }
-
-    /// The line that the user of this process can paste. It is for the terminal: what is stored, logged or
-    /// sent to others has the displayed form.
-    pub fn printed(&self) -> String {
-        match CALLER.get() {
-            Some(caller) => caller(self),
-            None => self.to_string(),
-        }
     }
 
     /// The line for a shell, given the program's name or its quoted path.

@@ -5,7 +5,7 @@
 //! `docs/reference/causes.md` lists the names.
 //!
 //! Any other advice is a [`Message`], which has the [`Command`]s that it mentions beside its text. A program
-//! that [knows how it was called](set_caller) prints them so that they work when they are pasted.
+//! [completes](Message::completed) them so that they work when they are pasted.
 //!
 //! A library returns an enum of its errors, which can [`Explain`] itself as a [`Failure`]. Only a program prints
 //! that, and chooses an exit code.
@@ -19,7 +19,7 @@ mod message;
 mod report;
 
 pub use accepted::{Accepted, UnknownName};
-pub use command::{Caller, Command, printed, set_caller};
+pub use command::Command;
 pub use failure::{Explain, Failure, Kind, at};
-pub use message::{MENTIONS_FIELD, Mentions, Message, complete};
+pub use message::{MENTIONS_FIELD, Mentions, Message};
 pub use report::{Cause, Remedy, Report};

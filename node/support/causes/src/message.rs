@@ -39,11 +39,6 @@ impl Message {
         self
     }
 
-    /// The text for the terminal, with each command [as it can be pasted](Command::printed).
-    pub fn printed(&self) -> String {
-        complete(&self.text, &self.mentions)
-    }
-
     /// The text, with each command as `write` gives it. All else stays as it is, even if it looks like a command.
     pub fn completed(&self, write: impl Fn(&Command) -> String) -> String {
         substitute(&self.text, &self.mentions, write)
@@ -161,12 +156,6 @@ impl Display for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
     }
-}
-
-/// [`Message::printed`] for a text and its commands that are kept apart, as in a node's response. All else
-/// stays as it is, even if it looks like a command.
-pub fn complete(text: &str, mentions: &[Command]) -> String {
-    substitute(text, mentions, Command::printed)
 }
 
 fn substitute(text: &str, mentions: &[Command], write: impl Fn(&Command) -> String) -> String {

@@ -63,6 +63,11 @@ impl Report {
         names
     }
 
+    /// The line that reminds a user of having accepted this cause.
+    pub fn acceptance(&self) -> Message {
+        Message::from(format!("accepted {}: {}.", self.name, self.message)).mentioning(&self.mentions)
+    }
+
     /// The message and the remedies as plain text, with each command in backticks.
     pub fn in_one_line(&self) -> Message {
         let mut line = Message::from(&self.message).mentioning(&self.mentions);

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use causes::{Command, Explain, Failure, Report, message};
+use causes::{Command, Explain, Failure, Message, Report, message};
 use config::identity::IdentityError;
 use config::{ConfigError, Exposure};
 use gridseal_client::with_own_advice;
@@ -27,6 +27,10 @@ pub enum Error {
     },
     Entropy(io::Error),
 
+    InvalidCard {
+        path: PathBuf,
+        why: Message,
+    },
     UnreadableCertificate {
         why: String,
     },
@@ -157,6 +161,7 @@ impl Explain for Error {
             Error::File { path, source } => causes::at(path)(source),
             Error::Entropy(error) => Failure::broken(error.to_string()),
 
+            Error::InvalidCard { path, why } => Failure::usage(message!("{}: {why}", path.display(); why = why)),
             Error::UnreadableCertificate { why } => Failure::usage(why),
             Error::NoCertificateMade { node, why } => Failure::usage(format!("node {node}: {why}")),
             Error::ReplacedCertificate { data, newest_card } => causes::at(data)(format!(
@@ -227,7 +232,7 @@ impl Explain for Error {
                 "has no node's data; name a backup or a surviving node's directory with --from",
             ),
             Error::NoUsableDisk { errors } => {
-                Failure::usage(causes::Message::join(errors.iter().map(Error::message), "; "))
+                Failure::usage(Message::join(errors.iter().map(Error::message), "; "))
             }
             Error::OtherCluster { path } => {
                 causes::at(path)("it belongs to another cluster than genesis.json")

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ::causes::{Accepted, Explain as _, Failure, Kind, Report, complete};
+use causes::{Accepted, Explain as _, Failure, Kind, Report};
 use clap::Args;
 use community::{Invoice, Month};
 use community_manager::apply;
@@ -22,10 +22,12 @@ use protocol::request::cluster;
 use protocol::response::books::run::{BillingRun, FILE_CAUSES, MISSING_VALUES, MeterDays, NODE_CAUSES};
 use serde_json::{Value, json};
 use session::Session;
-use terminal::{causes, outln, text};
+use terminal::{outln, text};
 
 use super::target::Target;
 use crate::cli::support::{self, client};
+use crate::cli::printed_causes;
+use crate::cli::printed_commands::{Printed as _, complete};
 
 /// The most meters that a message lists.
 const LISTED: usize = 50;
@@ -52,7 +54,7 @@ pub(super) struct Command {
         long,
         value_name = "NAME",
         requires_ifs = NODE_CAUSES.iter().chain(FILE_CAUSES).map(|name| (*name, "is_final")),
-        value_parser = causes::names(&[NODE_CAUSES, FILE_CAUSES])
+        value_parser = printed_causes::names(&[NODE_CAUSES, FILE_CAUSES])
     )]
     accept: Vec<String>,
     /// The same as --accept missing-values. They count as 0, the invoices say so, and a later run corrects
@@ -137,7 +139,7 @@ impl Command {
             self.record(&requests, &run).await?;
             run.recorded = true;
         } else {
-            causes::print(&remarks.causes);
+            printed_causes::print(&remarks.causes);
         }
         if run.recorded {
             let written = write_recorded(&session, &deployment, &mut requests, &run, &staging).await;
@@ -216,11 +218,11 @@ impl Command {
         let open = accepted.open(found);
         if !open.is_empty() {
             if self.json {
-                causes::print_json(&open);
+                printed_causes::print_json(&open);
             }
             return Err(Failure::stopped(&not_billed, &open));
         }
-        causes::note_accepted(found);
+        printed_causes::note_accepted(found);
 
         let used = accepted.used(found);
         if !FILE_CAUSES.iter().any(|name| used.contains(name)) {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use admin::certificates::Plan;
 use admin::cluster_file;
 use admin::member_files::{self, MemberFiles};
-use causes::{Failure, at, printed};
+use causes::{Failure, at};
 use clap::Args;
 use config::identity;
 use ledger::NodeId;
@@ -16,6 +16,7 @@ use terminal::outln;
 
 use crate::cli::ClusterPaths;
 use crate::cli::support::cluster_paths;
+use crate::cli::printed_commands::{printed};
 
 #[derive(Debug, Args)]
 pub(super) struct Certificates {

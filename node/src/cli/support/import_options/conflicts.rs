@@ -1,10 +1,11 @@
 //! The options that say which of two values counts.
 
-use ::causes::{Accepted, Cause as _, Command, Failure};
+use causes::{Accepted, Cause as _, Command, Failure};
 use clap::Args;
 use import::{Cause, Conflicts};
-use terminal::causes;
 use upload::consent::Consent;
+
+use crate::cli::printed_causes;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
@@ -25,7 +26,7 @@ pub(in crate::cli) struct ConflictOptions {
     override_readings: bool,
     /// Book values although this cause was found; may be given several times. See
     /// docs/reference/causes.md.
-    #[arg(long, value_name = "NAME", value_parser = causes::names(&[Cause::NAMES]))]
+    #[arg(long, value_name = "NAME", value_parser = printed_causes::names(&[Cause::NAMES]))]
     accept: Vec<String>,
 }
 

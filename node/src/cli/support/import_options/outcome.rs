@@ -1,8 +1,11 @@
 //! Prints how an import has ended.
 
-use terminal::{causes, text};
+use terminal::{text};
 use upload::Error;
 use upload::run::Booked;
+
+use crate::cli::printed_causes;
+use crate::cli::printed_commands::{Printed as _};
 
 /// Prints the remarks that precede the summary.
 pub(in crate::cli) fn note_totals(booked: &Booked) {
@@ -15,6 +18,6 @@ pub(in crate::cli) fn note_totals(booked: &Booked) {
 /// With `json`, prints the causes that have stopped the import, if any have.
 pub(in crate::cli) fn print_causes(error: &Error, json: bool) {
     if json && let Error::Stopped { open, .. } = error {
-        causes::print_json(open);
+        printed_causes::print_json(open);
     }
 }

@@ -2,36 +2,38 @@
 
 use std::collections::BTreeSet;
 
-use causes::{Report, complete};
+use causes::{Report};
 use clap::builder::PossibleValuesParser;
+use terminal::{outln, text};
 
-use crate::text;
+use crate::cli::printed_commands::{Printed as _, complete};
+
 
 /// The maximum number of causes of one name that are printed. `--json` has all.
 const MAX_PER_NAME: usize = 10;
 
 /// The parser of a command's `--accept`, given the names of each type of cause that it can meet.
-pub fn names(lists: &[&[&'static str]]) -> PossibleValuesParser {
+pub(super) fn names(lists: &[&[&'static str]]) -> PossibleValuesParser {
     PossibleValuesParser::new(BTreeSet::from_iter(lists.concat()))
 }
 
 /// Prints causes with their remedies to standard error.
-pub fn print(reports: &[Report]) {
+pub(super) fn print(reports: &[Report]) {
     for line in lines(reports) {
         text::note(&line);
     }
 }
 
 /// Repeats the causes that the user has accepted, on standard error.
-pub fn note_accepted(reports: &[Report]) {
+pub(super) fn note_accepted(reports: &[Report]) {
     for report in reports {
-        text::note(&format!("accepted {}: {}.", report.name, message_of(report)));
+        text::note(&report.acceptance().printed());
     }
 }
 
 /// Prints the causes to standard output, for `--json`.
-pub fn print_json(reports: &[Report]) {
-    crate::outln!("{:#}", serde_json::json!({ "causes": reports }));
+pub(super) fn print_json(reports: &[Report]) {
+    outln!("{:#}", serde_json::json!({ "causes": reports }));
 }
 
 fn message_of(report: &Report) -> String {
@@ -74,7 +76,7 @@ fn lines(reports: &[Report]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use ::causes::{Command, Remedy};
+    use causes::{Command, Remedy};
 
     use super::*;
 
