@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-use causes::Failure;
 use gridseal_client::ApiRequest;
 use ledger::base::units::EPOCHS;
 use proofs::bill::MOST_EPOCHS;
@@ -10,6 +9,8 @@ use protocol::Call as _;
 use protocol::request::balancing::{Course, Epochs};
 use protocol::response::books::epoch::Exchanged;
 use session::Session;
+
+use crate::Error;
 
 /// Whose statements count.
 #[derive(Clone, Copy)]
@@ -22,25 +23,25 @@ pub enum Booked<'a> {
 
 impl Booked<'_> {
     /// The last booked epoch of a range.
-    pub async fn last(self, client: &Session, epochs: Range<u64>) -> Result<Option<u64>, Failure> {
+    pub async fn last(self, session: &Session, epochs: Range<u64>) -> Result<Option<u64>, Error> {
         let before = epochs.end.min(EPOCHS - 1);
         let last = match self {
-            Booked::Anywhere => last_anywhere(client, before).await?,
-            Booked::To(assets) => last_of(client, assets, before).await?,
+            Booked::Anywhere => last_anywhere(session, before).await?,
+            Booked::To(assets) => last_of(session, assets, before).await?,
         };
         Ok(last.filter(|last| epochs.contains(last)))
     }
 
     /// Periods that cover the booked epochs of a range and are short enough for `seal`, oldest first.
-    pub async fn periods(self, client: &Session, mut epochs: Range<u64>) -> Result<Vec<Range<u64>>, Failure> {
+    pub async fn periods(self, session: &Session, mut epochs: Range<u64>) -> Result<Vec<Range<u64>>, Error> {
         let mut periods = Vec::new();
-        while let Some(last) = self.last(client, epochs.clone()).await? {
+        while let Some(last) = self.last(session, epochs.clone()).await? {
             // Listing an asset's epochs would load them from the archive, so the first is found by bisection.
             let mut lowest = epochs.start.max((last + 1).saturating_sub(MOST_EPOCHS));
             let mut first = last;
             while lowest < first {
                 let middle = lowest.midpoint(first) + 1;
-                match self.last(client, lowest..middle).await? {
+                match self.last(session, lowest..middle).await? {
                     Some(earlier) => first = earlier,
                     None => lowest = middle,
                 }
@@ -54,19 +55,19 @@ impl Booked<'_> {
     }
 }
 
-async fn last_anywhere(client: &Session, before: u64) -> Result<Option<u64>, Failure> {
-    let newest = client.fetch(0, &Epochs::new().before(before).limit(1)).await?;
+async fn last_anywhere(session: &Session, before: u64) -> Result<Option<u64>, Error> {
+    let newest = session.fetch(0, &Epochs::new().before(before).limit(1)).await?;
     Ok(newest.first().map(|booked| booked.epoch))
 }
 
-async fn last_of(client: &Session, assets: &[&str], before: u64) -> Result<Option<u64>, Failure> {
+async fn last_of(session: &Session, assets: &[&str], before: u64) -> Result<Option<u64>, Error> {
     let mut last = None;
     for asset in assets {
         let request = Course::new(*asset).before(before).limit(1);
-        let response = client.call(0, &ApiRequest::of(&request)).await?;
+        let response = session.call(0, &ApiRequest::of(&request)).await?;
         // Another party's asset may have values in any booked epoch.
         if response.code() == "missing_role" {
-            return last_anywhere(client, before).await;
+            return last_anywhere(session, before).await;
         }
 
         let newest: Vec<Exchanged> = response.parse(Course::NAME)?;

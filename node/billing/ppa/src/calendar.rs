@@ -1,10 +1,12 @@
 //! Reads dates as `bill` does, and shows epochs as local times.
 
-use causes::Failure;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use proofs::bill::Period;
+use session::Session;
 use session::epoch_clock::{EpochClock, LAST};
+
+use crate::Error;
 
 /// A cluster's epochs in the user's time zone.
 pub struct Calendar {
@@ -14,8 +16,14 @@ pub struct Calendar {
 
 impl Calendar {
     /// The calendar at the clock's time.
-    pub fn new(clock: EpochClock, zone: TimeZone) -> Calendar {
+    pub(crate) fn new(clock: EpochClock, zone: TimeZone) -> Calendar {
         Calendar { clock, zone }
+    }
+
+    /// The cluster's present calendar, in the session's zone.
+    pub async fn fetch(session: &Session) -> Result<Calendar, Error> {
+        let zone = session.zone().await?;
+        Ok(Calendar::new(EpochClock::fetch(session).await?, zone))
     }
 
     /// The epoch that is running.
@@ -34,14 +42,15 @@ impl Calendar {
     }
 
     /// For `from` the first epoch that is meant, and for `to` the first one after those.
-    pub fn read(&self, option: &'static str, text: &str) -> Result<u64, Failure> {
+    pub fn read(&self, option: &'static str, text: &str) -> Result<u64, Error> {
         // As an epoch, 2027 is in 1970, so a price that is meant for next year would replace all earlier
         // ones.
         if let Ok(year @ 2000..=2099) = text.trim().parse::<u64>() {
-            return Err(Failure::usage(format!(
-                "--{option}: {year} could be a year or an epoch; expected a date such as {year}-01-01, or a time. Epoch {year} begins at {}",
-                self.show(year)
-            )));
+            return Err(Error::YearOrEpoch {
+                option,
+                year,
+                epoch_start: self.show(year),
+            });
         }
         let last = self
             .clock
@@ -54,12 +63,13 @@ impl Calendar {
             &self.zone,
             self.clock.epoch_ms,
         )
-        .map_err(|error| Failure::usage(format!("--{error}")))?;
+        .map_err(Error::InvalidDate)?;
         match self.start(epoch) {
             Some(_) => Ok(epoch),
-            None => Err(Failure::usage(format!(
-                "--{option}: epoch {text} is after the year 9999; expected a date such as 2026-11-01"
-            ))),
+            None => Err(Error::DateTooLate {
+                option,
+                epoch: text.to_owned(),
+            }),
         }
     }
 
@@ -87,5 +97,36 @@ impl Calendar {
                 .to_string(),
             None => format!("epoch {epoch}"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::assert_matches;
+
+    use super::*;
+
+    #[test]
+    fn a_date_is_an_epoch_unless_it_could_be_a_year_or_is_too_late() {
+        let clock = EpochClock {
+            epoch_ms: 900_000,
+            now: 100 * 900_000,
+        };
+        let calendar = Calendar::new(clock, TimeZone::UTC);
+        let from = |text| calendar.read("from", text);
+
+        assert_matches!(from("1970-01-02"), Ok(96));
+        assert_matches!(from("last"), Ok(99));
+        assert_matches!(from("2100"), Ok(2100));
+        assert_matches!(
+            from("2027"),
+            Err(Error::YearOrEpoch {
+                option: "from",
+                year: 2027,
+                ..
+            })
+        );
+        assert_matches!(from("300000000"), Err(Error::DateTooLate { option: "from", .. }));
+        assert_matches!(from("soon"), Err(Error::InvalidDate(error)) if error.field == "from");
     }
 }

@@ -1,10 +1,6 @@
-//! What all writes share: their date, the key's roles, sending, and the advice on signatures.
+//! What all writes share: their date, the key's roles, and sending.
 
-use causes::{Command, Failure, printed};
-use formatting::shell_word as quoted;
-use gridseal_client::{ApiRequest, missing_in_words};
-use jiff::tz::TimeZone;
-use ledger::{Digest, Role};
+use gridseal_client::ApiRequest;
 use proofs::bill::is_of_community;
 use protocol::Call;
 use protocol::request::{access, asset, contract};
@@ -12,12 +8,10 @@ use protocol::response::books::ppa::Ppa;
 use protocol::response::books::write::Pending;
 use protocol::review::years_around;
 use serde_json::json;
-use session::epoch_clock::EpochClock;
 use session::idempotency::random_key;
-use session::refusals;
 use session::{Response, Session};
-use terminal::text::{self, say};
 
+use crate::Error;
 use crate::booked::Booked;
 use crate::calendar::Calendar;
 use crate::rights::KeyRights;
@@ -27,40 +21,23 @@ pub struct Editor<'a> {
     /// The value of `--from`.
     from: Option<&'a str>,
     force: bool,
-    /// The client, with the user's key.
-    pub client: Session,
+    /// The user's session.
+    pub session: Session,
     /// The cluster's epochs when the command began.
     pub calendar: Calendar,
     /// What the key may do.
     pub rights: KeyRights,
 }
 
-/// The indented command that withdraws a waiting request.
-pub(crate) fn withdrawal(digest: Digest) -> String {
-    let withdraw = Command::new("call access.withdraw").parameter("digest", digest);
-    format!("  {}", withdraw.printed())
-}
-
-/// The indented command with which another party approves a waiting request.
-pub(crate) fn approval(digest: Digest) -> String {
-    let approve = Command::new("approve").operand(digest).option("key", "FILE");
-    format!("  {}", approve.printed())
-}
-
 impl<'a> Editor<'a> {
     /// Reads the cluster's clock and the key's rights. `from` and `force` are the options of those names.
-    pub async fn open(
-        client: Session,
-        zone: TimeZone,
-        from: Option<&'a str>,
-        force: bool,
-    ) -> Result<Self, Failure> {
-        let calendar = Calendar::new(EpochClock::fetch(&client).await?, zone);
-        let rights = KeyRights::read(&client).await?;
+    pub async fn open(session: Session, from: Option<&'a str>, force: bool) -> Result<Self, Error> {
+        let calendar = Calendar::fetch(&session).await?;
+        let rights = KeyRights::read(&session).await?;
         let editor = Editor {
             from,
             force,
-            client,
+            session,
             calendar,
             rights,
         };
@@ -69,9 +46,9 @@ impl<'a> Editor<'a> {
     }
 
     /// Whether the ledger itself keeps pools whole.
-    pub async fn keeps_pools(&self) -> Result<bool, Failure> {
+    pub async fn keeps_pools(&self) -> Result<bool, Error> {
         let status = self
-            .client
+            .session
             .fetch(0, &protocol::request::cluster::Status::new())
             .await?;
         Ok(status.rules.in_force >= 6)
@@ -82,7 +59,7 @@ impl<'a> Editor<'a> {
         &self,
         option: &'static str,
         value: Option<&str>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Error> {
         let value = value.unwrap_or_default();
         let Ok(number @ 1..) = value.parse::<u64>() else {
             return Ok(());
@@ -95,8 +72,8 @@ impl<'a> Editor<'a> {
             return Ok(());
         }
         // A node with an alarm refuses this read, which is no reason to give up the write.
-        if let Ok(None) = Booked::Anywhere.last(&self.client, near).await {
-            text::note(&format!(
+        if let Ok(None) = Booked::Anywhere.last(&self.session, near).await {
+            self.session.reporter().note(format!(
                 "warning: --{option} {number} is read as the epoch that begins at {}, years from today and from every booked epoch. \
                  A date is written like 2027-02-01",
                 self.calendar.show(number)
@@ -121,12 +98,12 @@ impl<'a> Editor<'a> {
     }
 
     /// The epoch of `--from`, if it is given.
-    pub fn date(&self) -> Result<Option<u64>, Failure> {
+    pub fn date(&self) -> Result<Option<u64>, Error> {
         self.from.map(|text| self.calendar.read("from", text)).transpose()
     }
 
     /// Like [`Editor::date`], and `start` is this PPA's first epoch.
-    pub fn date_in(&self, ppa: &Ppa) -> Result<Option<u64>, Failure> {
+    pub fn date_in(&self, ppa: &Ppa) -> Result<Option<u64>, Error> {
         if self.is_from_start() {
             Ok(Some(ppa.lifetime().start))
         } else {
@@ -134,29 +111,19 @@ impl<'a> Editor<'a> {
         }
     }
 
-    pub(crate) fn is_forced(&self) -> bool {
+    /// Whether `--force` is given.
+    pub fn is_forced(&self) -> bool {
         self.force
     }
 
-    /// Refuses for this reason, unless `--force` is given.
-    pub(crate) fn require_force(&self, reason: &str) -> Result<(), Failure> {
-        if self.force {
-            Ok(())
-        } else {
-            Err(Failure::refused(format!(
-                "{reason}. To do it anyway, add --force"
-            )))
-        }
-    }
-
     /// The PPA with this id, if the key may read it.
-    pub async fn find(&self, id: &str) -> Result<Option<Ppa>, Failure> {
+    pub async fn find(&self, id: &str) -> Result<Option<Ppa>, Error> {
         let request = contract::History::new().contract_id(id);
-        Ok(self.client.fetch(0, &request).await?.pop())
+        Ok(self.session.fetch(0, &request).await?.pop())
     }
 
     /// The PPA that a command changes.
-    pub async fn existing(&self, id: &str) -> Result<Ppa, Failure> {
+    pub async fn existing(&self, id: &str) -> Result<Ppa, Error> {
         let ppa = self.find(id).await?.ok_or_else(|| self.unknown(id))?;
         // A contract between a community and an outsider isn't from its file, and it must be possible to end
         // it.
@@ -167,72 +134,58 @@ impl<'a> Editor<'a> {
     }
 
     /// A node doesn't reveal whether a PPA exists to a key that may not read it.
-    fn unknown(&self, id: &str) -> Failure {
-        let id = quoted(id);
-        if !self.rights.are_reads_private() {
-            return Failure::refused(format!(
-                "there is no PPA {id}; `{}` shows yours",
-                printed("ppa list")
-            ));
+    fn unknown(&self, id: &str) -> Error {
+        let id = id.to_owned();
+        if self.rights.are_reads_private() {
+            let key = self.session.signer();
+            Error::UnknownOrUnreadablePpa { id, key }
+        } else {
+            Error::UnknownPpa { id }
         }
-
-        Failure::refused(format!(
-            "there is no PPA {id} that your key may read; `{ppa_list}` shows yours. If the id is right, this needs the role \
-             `operator` on its seller or buyer, and {}",
-            self.how_to_grant(None),
-            ppa_list = printed("ppa list")
-        ))
     }
 
     /// Refuses a seller whose PPAs the key doesn't see, as they would seem not to exist.
-    pub fn refuse_unreadable(&self, seller: &str) -> Result<(), Failure> {
+    pub fn refuse_unreadable(&self, seller: &str) -> Result<(), Error> {
         if self.rights.reads(seller) {
             return Ok(());
         }
 
-        Err(Failure::refused(format!(
-            "this needs the role `operator` on {}. If that id and your key are right, {}",
-            quoted(seller),
-            self.how_to_grant(Some(seller))
-        )))
-    }
-
-    fn how_to_grant(&self, scope: Option<&str>) -> String {
-        refusals::how_to_grant(Role::Operator, scope, self.client.signer().as_ref()).printed()
+        Err(Error::UnreadableSeller {
+            seller: seller.to_owned(),
+            key: self.session.signer(),
+        })
     }
 
     /// Refuses an asset that `gridseal community` manages.
-    pub async fn refuse_community(&self, asset: &str) -> Result<(), Failure> {
+    pub async fn refuse_community(&self, asset: &str) -> Result<(), Error> {
         let Some((name, _)) = asset.split_once('/').filter(|_| is_of_community(asset)) else {
             return Ok(());
         };
         let request = asset::Get::new(format!("{name}/community"));
         if self
-            .client
+            .session
             .call(0, &ApiRequest::of(&request))
             .await?
             .is_not_found()
         {
             return Ok(());
         }
-        Err(Failure::refused(format!(
-            "{} belongs to a community, whose contracts follow its file; edit that, and run `{community_apply}`",
-            quoted(asset),
-            community_apply = printed("community apply")
-        )))
+        Err(Error::OfCommunity {
+            asset: asset.to_owned(),
+        })
     }
 
     /// Sends a write with a new idempotency key.
-    pub async fn send(&self, request: &impl Call) -> Result<Response, Failure> {
+    pub async fn send(&self, request: &impl Call) -> Result<Response, Error> {
         Ok(self
-            .client
+            .session
             .call(0, &ApiRequest::of(request).with_key(random_key()?))
             .await?)
     }
 
     /// Sends a new version with its date as a time. The node would warn of a price step in five years if that
     /// came as a number.
-    pub async fn send_version(&self, version: &contract::Replace) -> Result<Response, Failure> {
+    pub async fn send_version(&self, version: &contract::Replace) -> Result<Response, Error> {
         let mut body = json!(version);
         if let Some(from) = version.valid_from {
             body["valid_from"] = self.calendar.argument(from).into();
@@ -240,7 +193,7 @@ impl<'a> Editor<'a> {
 
         let mut request = ApiRequest::of(version).with_key(random_key()?);
         request.body = Some(body.to_string().into());
-        Ok(self.client.call(0, &request).await?)
+        Ok(self.session.call(0, &request).await?)
     }
 
     /// Sends an action whose default date would reach into the past, unless another party's consent applies.
@@ -252,7 +205,7 @@ impl<'a> Editor<'a> {
         &self,
         request: R,
         dated: fn(R, u64) -> R,
-    ) -> Result<Response, Failure> {
+    ) -> Result<Response, Error> {
         let given = self.date()?;
         let response = self
             .send(&dated(request.clone(), given.unwrap_or(self.calendar.next())))
@@ -260,53 +213,22 @@ impl<'a> Editor<'a> {
         let (None, Ok(waiting)) = (given, response.decode::<Pending>()) else {
             return Ok(response);
         };
-        self.client
+        self.session
             .write(0, &access::Withdraw::new(waiting.pending.0), random_key()?)
             .await?;
         self.send(&request).await
     }
 
-    /// If the write waits for signatures, says what would then be the case and who must sign, and returns
-    /// true.
-    pub async fn report_waiting(&self, response: &Response, from: Option<u64>, effect: &str) -> bool {
-        let Ok(waiting) = response.decode::<Pending>() else {
-            return false;
-        };
-        let when = from.map_or_else(
-            || "Once approved".to_owned(),
-            |from| format!("Once approved, from {}", self.calendar.show(from)),
-        );
-        say(&format!("Signed, but not in effect yet. {when}, {effect}."));
-
-        let deferred_until = self.deferred_until(&waiting).await;
-        if let Some(deferred) = deferred_until {
-            say(&format!(
-                "Without approval it applies from {}, after their notice.",
-                self.calendar.show(deferred)
-            ));
-        }
-        say(&format!(
-            "It waits for {}, who run:",
-            missing_in_words(&response.body["missing"])
-        ));
-        say(&approval(waiting.pending.0));
-        if deferred_until.is_none() {
-            say("Until then, you can withdraw it:");
-            say(&withdrawal(waiting.pending.0));
-        }
-        true
-    }
-
     /// The epoch from which a request applies without approval. Only the response to its first signature
     /// names that.
-    async fn deferred_until(&self, waiting: &Pending) -> Option<u64> {
+    pub async fn deferred_until(&self, waiting: &Pending) -> Option<u64> {
         if waiting.valid_from.is_some() {
             return waiting.valid_from;
         }
 
         // The write has succeeded, so a failure of this read must not fail the command.
         let query = access::Pending::new().digest(waiting.pending.0);
-        let page = self.client.fetch(0, &query).await.ok()?;
+        let page = self.session.fetch(0, &query).await.ok()?;
         page.actions.first()?.deferred_until
     }
 }

@@ -1,8 +1,8 @@
 //! Checks and sends changes to PPAs.
 //!
-//! A [`editor`] knows the key's [`rights`] and the cluster's [`calendar`]. Before a write, [`conflicts`]
-//! compares it with the requests that are [`waiting`], [`pool`] with the seller's shared PPAs, and
-//! [`merit_order`] with the order of its sales.
+//! An [`editor`] adds the key's [`rights`] and the cluster's [`calendar`] to a session. Before a write,
+//! [`conflicts`] compares it with the requests that are [`waiting`], [`pool`] with the seller's shared PPAs,
+//! and [`merit_order`] with the order of its sales.
 //!
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
@@ -10,6 +10,7 @@ pub mod booked;
 pub mod calendar;
 pub mod conflicts;
 pub mod editor;
+mod error;
 pub mod generated;
 pub mod limit;
 pub mod merit_order;
@@ -17,3 +18,5 @@ pub mod pool;
 pub mod rights;
 pub mod waiting;
 pub mod wording;
+
+pub use error::{Conflict, Error, PoolProblem};

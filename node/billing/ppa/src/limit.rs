@@ -1,7 +1,8 @@
 //! Reads the limit of an epoch, which is an energy or a power. No I/O.
 
-use causes::Failure;
 use formatting::quantity::{self, Quantity, QuantityError};
+
+use crate::Error;
 
 const HOUR_MS: i128 = 3_600_000;
 
@@ -16,32 +17,28 @@ pub enum Limit {
 
 impl Limit {
     /// Reads a figure with its unit, such as `5kWh` or `10kW`.
-    pub fn parse(text: &str) -> Result<Limit, String> {
+    pub fn parse(text: &str) -> Result<Limit, Error> {
         match Quantity::Power.parse(text) {
             Ok(watts @ 0..) => Ok(Limit::Watts(watts)),
-            Err(QuantityError::Malformed(power)) => quantity::energy(text)
+            Err(QuantityError::Malformed(_)) => quantity::energy(text)
                 .map(Limit::WattHours)
-                .map_err(|why| format!("{why}, or {}", power.form())),
-            Ok(_) | Err(QuantityError::Fractional(_)) => {
-                Err("expected a power in whole watts and without a minus sign, such as 10kW".to_owned())
-            }
-            Err(doubt) => Err(doubt.to_string()),
+                .map_err(Error::NeitherEnergyNorPower),
+            Ok(_) | Err(QuantityError::Fractional(_)) => Err(Error::InvalidPower),
+            Err(doubt) => Err(Error::DoubtfulLimit(doubt)),
         }
     }
 
     /// The limit in watt-hours. A power is rounded down, so that it is never exceeded.
-    pub fn per_epoch(self, epoch_ms: u64) -> Result<i64, Failure> {
+    pub fn per_epoch(self, epoch_ms: u64) -> Result<i64, Error> {
         let watts = match self {
             Limit::WattHours(energy) => return Ok(energy),
             Limit::Watts(watts) => watts,
         };
 
         match i64::try_from(i128::from(watts) * i128::from(epoch_ms) / HOUR_MS) {
-            Ok(0) if watts > 0 => Err(Failure::usage(format!(
-                "--energy: {watts} W are less than 1 Wh in an epoch; expected a greater power"
-            ))),
+            Ok(0) if watts > 0 => Err(Error::PowerTooSmall { watts }),
             Ok(energy) => Ok(energy),
-            Err(_) => Err(Failure::usage("--energy: expected a smaller power".to_owned())),
+            Err(_) => Err(Error::PowerTooLarge),
         }
     }
 }

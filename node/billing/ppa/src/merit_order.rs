@@ -3,12 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use causes::Failure;
-use formatting::shell_word as quoted;
 use protocol::response::books::ppa::Ppa;
-use session::ppas;
+use session::{Session, ppas};
 
-use crate::editor::Editor;
+use crate::Error;
 
 /// The epochs from the first start to the last end of those that aren't void.
 pub fn span(ppas: &[&Ppa]) -> Range<u64> {
@@ -72,13 +70,23 @@ pub fn split_pool<'a>(ppas: &[&'a Ppa], first: u64) -> Option<[&'a str; 2]> {
     })
 }
 
-/// Describes a sale that would change places with another seller's PPA of its buyer, since priorities count
-/// across sellers.
+/// A sale that would change places with another seller's PPA of its buyer.
+#[derive(Debug, PartialEq, Eq)]
+pub struct RankChange {
+    /// The buyer of both.
+    pub buyer: String,
+    /// The sale's id.
+    pub sale: String,
+    /// The other PPA's id.
+    pub rival: String,
+}
+
+/// The first such change that this order would cause, since priorities count across sellers.
 pub async fn changed_rank(
-    editor: &Editor<'_>,
+    session: &Session,
     wanted: &[&Ppa],
     first: u64,
-) -> Result<Option<String>, Failure> {
+) -> Result<Option<RankChange>, Error> {
     for (sale, priority) in wanted.iter().zip(1i64..) {
         let [seller, buyer] = sale.roles();
         let lifetime = sale.lifetime();
@@ -90,7 +98,7 @@ pub async fn changed_rank(
         if stays || !competes(sale) {
             continue;
         }
-        for rival in ppas::of(&editor.client, Some(buyer)).await? {
+        for rival in ppas::of(session, Some(buyer)).await? {
             if rival.roles()[1] != buyer || rival.roles()[0] == seller || !competes(&rival) {
                 continue;
             }
@@ -100,10 +108,11 @@ pub async fn changed_rank(
                 sale.priority_in(*epoch).cmp(&theirs) != priority.cmp(&theirs)
             };
             if changes(&[sale, &rival], common.start).range(common).any(moves) {
-                let [buyer, own, other] = [buyer, sale.id(), rival.id()].map(quoted);
-                return Ok(Some(format!(
-                    "change whether {buyer} buys first under {own} or under another seller's {other}"
-                )));
+                return Ok(Some(RankChange {
+                    buyer: buyer.to_owned(),
+                    sale: sale.id().to_owned(),
+                    rival: rival.id().to_owned(),
+                }));
             }
         }
     }

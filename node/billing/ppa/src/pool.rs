@@ -5,17 +5,14 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
 
-use causes::{Failure, printed};
-use formatting::{shell_word as quoted, short_decimal};
 use ledger::Action;
 use ledger::model::contract::{Delivery, Direction, POOL_PRIORITY, WHOLE_SHARE};
 use protocol::response::books::ppa::{DatedPriority, Ppa};
-use terminal::text::say;
 
 use crate::calendar::Calendar;
-use crate::editor::Editor;
 use crate::waiting::Waiting;
-use crate::wording::{listed, listed_ids};
+use crate::wording::percent;
+use crate::{Error, PoolProblem};
 
 /// How a shared PPA's part of the surplus is determined.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,9 +57,12 @@ impl fmt::Display for Sharing {
 }
 
 /// A shared sale, or a request to add one that waits for approval.
-struct Member {
-    id: String,
-    buyer: String,
+#[derive(Debug)]
+pub struct Member {
+    /// The PPA's id.
+    pub id: String,
+    /// The asset that gets the share.
+    pub buyer: String,
     sharing: Sharing,
     lifetime: Range<u64>,
     /// From epoch 0 on. Empty for a request that takes the pool's place, whichever that will be.
@@ -140,9 +140,8 @@ impl Member {
 }
 
 /// A shared PPA that is about to be added.
+#[derive(Debug)]
 pub struct Newcomer<'a> {
-    /// Its id.
-    pub id: &'a str,
     /// The asset whose surplus it shares.
     pub seller: &'a str,
     /// How it gets its part.
@@ -152,12 +151,14 @@ pub struct Newcomer<'a> {
 }
 
 /// A newcomer that fits its seller's pool.
+#[derive(Debug)]
 pub struct Admission<'a> {
-    newcomer: Newcomer<'a>,
+    /// The PPA that joins.
+    pub newcomer: Newcomer<'a>,
     /// `None` if the seller has never had a shared PPA.
     pub priority: Option<i64>,
     /// The others of the pool while it runs.
-    members: Vec<Member>,
+    pub members: Vec<Member>,
 }
 
 impl<'a> Newcomer<'a> {
@@ -168,7 +169,7 @@ impl<'a> Newcomer<'a> {
         known: &[Ppa],
         waiting: &[Waiting],
         calendar: &Calendar,
-    ) -> Result<Admission<'a>, Failure> {
+    ) -> Result<Admission<'a>, Error> {
         let mut members = Vec::from_iter(known.iter().filter_map(|ppa| Member::of_ppa(ppa, self.seller)));
         for request in waiting {
             // A deferred request is a PPA already.
@@ -193,27 +194,19 @@ impl<'a> Newcomer<'a> {
         })
     }
 
-    fn common_priority(&self, members: &[Member]) -> Result<Option<i64>, Failure> {
+    fn common_priority(&self, members: &[Member]) -> Result<Option<i64>, Error> {
         let priorities = BTreeSet::from_iter(
             members
                 .iter()
                 .flat_map(|member| member.priorities_in(&self.epochs)),
         );
         if priorities.len() > 1 {
-            return Err(refusal(
-                format!(
-                    "{} has no single pool to join, because the priorities of {} differ or change while this PPA runs. Choose dates in \
-                     which they have one priority, or end them and add them again",
-                    quoted(self.seller),
-                    ids(members)
-                ),
-                members,
-            ));
+            return Err(self.refusal(PoolProblem::SeveralPriorities, members));
         }
         Ok(priorities.first().copied())
     }
 
-    fn refuse_mix(&self, members: &[Member]) -> Result<(), Failure> {
+    fn refuse_mix(&self, members: &[Member]) -> Result<(), Error> {
         let is_fixed = self.sharing != Sharing::ByNeed;
         let differs = |member: &&Member| member.sharing.millionths().is_some() != is_fixed;
         let others = Vec::from_iter(members.iter().filter(differs));
@@ -221,21 +214,16 @@ impl<'a> Newcomer<'a> {
             return Ok(());
         }
 
-        let (kind, remedy) = if is_fixed {
-            ("by need", "Leave out --share")
+        let problem = if is_fixed {
+            PoolProblem::SharesByNeed
         } else {
-            ("by fixed shares", "Add --share")
+            PoolProblem::HasFixedShares
         };
-        let reason = format!(
-            "{} shares {kind} under {}, so this PPA would form a second pool, which gets only the rest. {remedy}, or end those first",
-            quoted(self.seller),
-            ids(others.iter().copied())
-        );
-        Err(refusal(reason, others))
+        Err(self.refusal(problem, others))
     }
 
     /// The rules would scale all shares down, so that nobody got the agreed one.
-    fn refuse_excess(&self, members: &[Member], calendar: &Calendar) -> Result<(), Failure> {
+    fn refuse_excess(&self, members: &[Member], calendar: &Calendar) -> Result<(), Error> {
         let Some(own) = self.sharing.millionths() else {
             return Ok(());
         };
@@ -245,80 +233,31 @@ impl<'a> Newcomer<'a> {
         for epoch in BTreeSet::from_iter(starts) {
             let running = members.iter().filter(|member| member.lifetime.contains(&epoch));
             let shares = running.clone().filter_map(|member| member.sharing.millionths());
-            let taken: u64 = shares.map(u64::from).sum();
+            let taken_millionths: u64 = shares.map(u64::from).sum();
+            let total_millionths = taken_millionths + u64::from(own);
 
-            if taken + u64::from(own) > u64::from(WHOLE_SHARE) {
-                let reason = format!(
-                    "from {}, the shares of {} would add up to {}, with {} under {}; expected at most 100 %. Lower --share, or end one \
-                     of those first",
-                    calendar.show(epoch),
-                    quoted(self.seller),
-                    percent(taken + u64::from(own)),
-                    percent(taken),
-                    ids(running.clone())
-                );
-                return Err(refusal(reason, running));
+            if total_millionths > u64::from(WHOLE_SHARE) {
+                let problem = PoolProblem::Excess {
+                    from: calendar.show(epoch),
+                    taken_millionths,
+                    total_millionths,
+                };
+                return Err(self.refusal(problem, running));
             }
         }
         Ok(())
     }
-}
 
-impl Admission<'_> {
-    /// Says what the newcomer means for the others of its pool.
-    pub fn describe_effect(&self) {
-        if self.members.is_empty() {
-            return;
-        }
-
-        let effect = match self.newcomer.sharing {
-            Sharing::Fixed { .. } => "The others keep their shares.",
-            Sharing::ByNeed => "That reduces what the others get whenever the surplus isn't enough for all.",
-        };
-        say(&format!(
-            "{} is in a pool with {}. {effect}",
-            quoted(self.newcomer.id),
-            ids(&self.members)
-        ));
-    }
-
-    /// Says whether the other buyers have a say in a proposal. For any other request, the node names those
-    /// who must sign.
-    pub fn describe_approvals(&self, editor: &Editor<'_>) {
-        if self.members.iter().all(|member| editor.operates(&member.buyer)) {
-            return;
-        }
-
-        // The past needs all counterparties, and the future no member of the pool (docs/internals/rules.md,
-        // "The past" and "The future").
-        if self.newcomer.epochs.start < editor.calendar.next() {
-            say(&format!(
-                "It begins in the past, so once its buyer has approved it, the seller and the other buyers must approve it too. `{}` then shows it to them.",
-                printed("pending")
-            ));
-        } else {
-            say("Their buyers don't have to approve it.");
+    fn refusal<'m>(&self, problem: PoolProblem, in_the_way: impl IntoIterator<Item = &'m Member>) -> Error {
+        let members = Vec::from_iter(in_the_way);
+        let waiting = members.iter().filter(|member| member.is_waiting);
+        Error::DoesNotFitPool {
+            seller: self.seller.to_owned(),
+            problem,
+            in_the_way: members.iter().map(|member| member.id.clone()).collect(),
+            waiting: waiting.map(|member| member.id.clone()).collect(),
         }
     }
-}
-
-fn ids<'a>(members: impl IntoIterator<Item = &'a Member>) -> String {
-    listed_ids(members.into_iter().map(|member| member.id.as_str()))
-}
-
-/// Adds how to get rid of those members in the way that can't be ended, since they don't exist yet.
-fn refusal<'a>(mut reason: String, in_the_way: impl IntoIterator<Item = &'a Member>) -> Failure {
-    let waiting = Vec::from_iter(in_the_way.into_iter().filter(|member| member.is_waiting));
-    if !waiting.is_empty() {
-        reason += &format!(
-            ". Adding {} still waits for approval. To withdraw such a request, run `{call_access}` with \
-             the digest that `{ppa_list}` shows",
-            ids(waiting),
-            call_access = printed("call access.withdraw digest=DIGEST"),
-            ppa_list = printed("ppa list")
-        );
-    }
-    Failure::refused(reason)
 }
 
 fn is_shared_sale(ppa: &Ppa, seller: &str) -> bool {
@@ -330,10 +269,6 @@ fn fixed_share(ppa: &Ppa) -> Option<u32> {
     Sharing::of(ppa)?.millionths()
 }
 
-fn percent(millionths: u64) -> String {
-    short_decimal(millionths, 4, 0) + " %"
-}
-
 /// Whether two sales are in one pool in this epoch, if both run then.
 pub fn are_pooled(one: &Ppa, other: &Ppa, epoch: u64) -> bool {
     let [seller, _] = one.roles();
@@ -343,8 +278,8 @@ pub fn are_pooled(one: &Ppa, other: &Ppa, epoch: u64) -> bool {
         && fixed_share(one).is_some() == fixed_share(other).is_some()
 }
 
-/// A sentence for each pool that one seller's sales form in this epoch.
-pub fn describe_all(sales: &[&Ppa], epoch: u64) -> Vec<String> {
+/// The pools of several PPAs that one seller's sales form in this epoch.
+pub fn all<'a>(sales: &[&'a Ppa], epoch: u64) -> Vec<Vec<&'a Ppa>> {
     let mut pools = Vec::<Vec<&Ppa>>::new();
     for sale in sales {
         if !is_shared_sale(sale, sale.roles()[0]) || !sale.overlaps(&(epoch..u64::MAX)) {
@@ -357,16 +292,81 @@ pub fn describe_all(sales: &[&Ppa], epoch: u64) -> Vec<String> {
     }
 
     pools.retain(|pool| pool.len() > 1);
-    let describe = |pool: &Vec<&Ppa>| {
-        let how = match fixed_share(pool[0]) {
-            Some(_) => "by fixed shares",
-            None => "in proportion to the buyers' needs",
+    pools
+}
+
+#[cfg(test)]
+mod tests {
+    use std::assert_matches;
+
+    use causes::{Command, Explain as _};
+    use jiff::tz::TimeZone;
+    use session::epoch_clock::EpochClock;
+
+    use super::*;
+
+    fn member(id: &str, share: Option<u32>, lifetime: Range<u64>) -> Member {
+        Member {
+            id: id.to_owned(),
+            buyer: "ann".to_owned(),
+            sharing: Sharing::new(share),
+            lifetime,
+            priorities: Vec::new(),
+            is_waiting: false,
+        }
+    }
+
+    fn newcomer(share: Option<u32>) -> Newcomer<'static> {
+        Newcomer {
+            seller: "roof",
+            sharing: Sharing::new(share),
+            epochs: 0..100,
+        }
+    }
+
+    #[test]
+    fn the_shares_that_run_together_must_not_exceed_the_whole() {
+        let clock = EpochClock {
+            epoch_ms: 900_000,
+            now: 0,
         };
-        format!(
-            "{} has a pool, which divides its surplus {how}: {}.",
-            quoted(pool[0].roles()[0]),
-            listed(pool)
-        )
-    };
-    pools.iter().map(describe).collect()
+        let calendar = Calendar::new(clock, TimeZone::UTC);
+        let members = [
+            member("early", Some(500_000), 0..4),
+            member("late", Some(600_000), 4..8),
+        ];
+
+        assert_matches!(newcomer(Some(400_000)).refuse_excess(&members, &calendar), Ok(()));
+
+        let excess = PoolProblem::Excess {
+            from: "1970-01-01 01:00 UTC".to_owned(),
+            taken_millionths: 600_000,
+            total_millionths: 1_000_001,
+        };
+        assert_matches!(
+            newcomer(Some(400_001)).refuse_excess(&members, &calendar),
+            Err(Error::DoesNotFitPool { problem, in_the_way, .. }) if problem == excess && in_the_way == ["late"]
+        );
+    }
+
+    #[test]
+    fn a_request_that_is_in_the_way_can_be_withdrawn() {
+        let members = [Member {
+            is_waiting: true,
+            ..member("sun", None, 0..8)
+        }];
+
+        let error = newcomer(Some(1))
+            .refuse_mix(&members)
+            .expect_err("they share by need");
+
+        assert_matches!(
+            &error,
+            Error::DoesNotFitPool { problem: PoolProblem::SharesByNeed, waiting, .. } if *waiting == ["sun"]
+        );
+        assert_eq!(
+            error.message().mentions,
+            ["call access.withdraw digest=DIGEST", "ppa list"].map(Command::new)
+        );
+    }
 }

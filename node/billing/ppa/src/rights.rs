@@ -1,12 +1,13 @@
-//! Reads for which assets the client's key may act.
+//! Reads for which assets the session's key may act.
 
-use causes::Failure;
 use config::identity::key_x;
 use ledger::{AssetId, Role, Scope};
 use protocol::input::{Json, parse};
 use protocol::request::access;
 use protocol::response::node::access::ListedGrant;
 use session::Session;
+
+use crate::Error;
 
 /// The assets that a key operates, and those that it reads.
 #[derive(Default)]
@@ -20,16 +21,16 @@ pub struct KeyRights {
 }
 
 impl KeyRights {
-    /// Fetches the key's grants. A client without a key has no restriction.
-    pub async fn read(client: &Session) -> Result<Self, Failure> {
+    /// Fetches the key's grants. A session without a key has no restriction.
+    pub async fn read(session: &Session) -> Result<Self, Error> {
         let mut found = Self::default();
-        let Some(key) = client.signer().map(|key| key_x(&key)) else {
+        let Some(key) = session.signer().map(|key| key_x(&key)) else {
             return Ok(found);
         };
 
         let mut next = Some(0);
         while let Some(offset) = next {
-            let rights = client
+            let rights = session
                 .fetch(0, &access::List::new().key(&key).offset(offset))
                 .await?;
             found.seals_itself = rights.policy.is_some_and(|policy| policy.auto);

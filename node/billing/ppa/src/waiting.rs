@@ -1,6 +1,5 @@
 //! Reads the requests about PPAs that wait for signatures, and describes them.
 
-use causes::Failure;
 use formatting::{cents, kwh, shell_word as quoted};
 use gridseal_client::missing_in_words;
 use ledger::model::contract::{Change, Delivery, Direction, Terms};
@@ -12,6 +11,7 @@ use serde_json::json;
 use session::Session;
 use session::pending::action as decode_action;
 
+use crate::Error;
 use crate::calendar::Calendar;
 use crate::wording::names;
 
@@ -248,12 +248,12 @@ fn caveats(action: &Action, ppas: &[Ppa]) -> String {
     format!(" ({})", caveats.join("; "))
 }
 
-/// The requests that the client has signed or is asked to sign, if they add a PPA or change one of these.
-pub async fn read_all(client: &Session, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
+/// The requests that the session's key has signed or is asked to sign, if they add a PPA or change one of these.
+pub async fn read_all(session: &Session, ppas: &[Ppa]) -> Result<Vec<Waiting>, Error> {
     let mut requests = Vec::new();
     for signed in [true, false] {
-        for mut waiting in read(client, Pending::new().signed(signed), ppas).await? {
-            waiting.awaits_reader = !signed && client.signer().is_some();
+        for mut waiting in read(session, Pending::new().signed(signed), ppas).await? {
+            waiting.awaits_reader = !signed && session.signer().is_some();
             requests.push(waiting);
         }
     }
@@ -264,11 +264,13 @@ pub async fn read_all(client: &Session, ppas: &[Ppa]) -> Result<Vec<Waiting>, Fa
 }
 
 /// Of the actions that a query selects, those that add a PPA or change one of these.
-pub(crate) async fn read(client: &Session, query: Pending, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
+pub(crate) async fn read(session: &Session, query: Pending, ppas: &[Ppa]) -> Result<Vec<Waiting>, Error> {
     let mut found = Vec::new();
     let mut next = Some(0);
     while let Some(offset) = next {
-        let page = client.fetch(0, &query.clone().limit(1000).offset(offset)).await?;
+        let page = session
+            .fetch(0, &query.clone().limit(1000).offset(offset))
+            .await?;
         next = page.next;
 
         for mut item in page.actions {
@@ -276,7 +278,7 @@ pub(crate) async fn read(client: &Session, query: Pending, ppas: &[Ppa]) -> Resu
             // The list omits large actions, such as a long order. Only one key's are sure to be few enough to
             // fetch.
             if item.action.is_none() && query.key.is_some() {
-                let mut single = client.fetch(0, &Pending::new().digest(digest)).await?;
+                let mut single = session.fetch(0, &Pending::new().digest(digest)).await?;
                 item = single.actions.pop().unwrap_or(item);
             }
 

@@ -7,12 +7,11 @@ use clap::Args;
 use formatting::{cents, kwh, quantity};
 use gridseal_client::Connector;
 use ledger::model::contract::WHOLE_SHARE;
-use ppa::conflicts::{self, Effect};
+use ppa::conflicts::Effect;
 use ppa::editor::Editor;
 use ppa::limit::Limit;
 use ppa::pool::{Admission, Newcomer, Sharing};
 use ppa::waiting::{self, Kind, NewPpa, Request};
-use ppa::wording::how_to_replace;
 use protocol::Call as _;
 use protocol::request::contract::{self, Priority};
 use protocol::response::books::contract::{Offer, WrittenContract};
@@ -20,8 +19,9 @@ use protocol::response::books::ppa::{Ppa, Version};
 use session::ppas;
 use terminal::text::{self, say};
 
+use super::end::how_to_replace;
 use super::options::Options;
-use super::{place, resealing};
+use super::{place, resealing, signatures};
 use crate::cli::printed_commands::{Printed as _, printed, quoted};
 use crate::cli::support::id::parse_id;
 
@@ -111,7 +111,7 @@ impl Add {
             .iter()
             .find(|other| other.roles() == self.roles() && other.overlaps(&epochs));
         let harm = twin.map(|twin| describe_overlap(&editor, twin, epochs.start));
-        conflicts::resolve(&editor, &request, &[], Effect::Write { harm }).await?;
+        signatures::resolve(&editor, &request, &[], Effect::Write, harm).await?;
 
         let pool_priority = match &admission {
             // The pool may change before this PPA takes effect, so let the ledger decide if it can.
@@ -128,9 +128,9 @@ impl Add {
         }
 
         if let Some(admission) = admission {
-            admission.describe_effect();
+            place::describe_pool(&self.id, &admission);
             if !acts_for_both {
-                admission.describe_approvals(&editor);
+                place::describe_pool_approvals(&editor, &admission);
             }
         }
         if let Some(twin) = twin.filter(|twin| twin.is_proposal()) {
@@ -170,16 +170,15 @@ impl Add {
 
         // This command repeats or replaces those that it leaves out.
         let next = editor.calendar.next();
-        let mut waiting = waiting::read_all(&editor.client, &[]).await?;
+        let mut waiting = waiting::read_all(&editor.session, &[]).await?;
         waiting.retain(|old| old.request != *request && !request.conflicts_with(&old.request, next, 0));
 
         let newcomer = Newcomer {
-            id: &self.id,
             seller: &self.seller,
             sharing,
             epochs: epochs.clone(),
         };
-        newcomer.admit(others, &waiting, &editor.calendar).map(Some)
+        Ok(Some(newcomer.admit(others, &waiting, &editor.calendar)?))
     }
 
     fn request(&self, energy: i64, from: Option<u64>, end: u64) -> Request {
@@ -201,9 +200,9 @@ impl Add {
 
     /// The PPAs of the seller and of the buyer, each once.
     async fn ppas_of_sides(&self, editor: &Editor<'_>) -> Result<Vec<Ppa>, Failure> {
-        let mut all = ppas::of(&editor.client, Some(&self.buyer)).await?;
+        let mut all = ppas::of(&editor.session, Some(&self.buyer)).await?;
         all.retain(|ppa| !ppa.roles().contains(&self.seller.as_str()));
-        all.extend(ppas::of(&editor.client, Some(&self.seller)).await?);
+        all.extend(ppas::of(&editor.session, Some(&self.seller)).await?);
         Ok(all)
     }
 
@@ -256,7 +255,7 @@ impl Add {
         request.valid_until = self.to.is_some().then(|| epochs.end - 1);
         let response = editor.send_dated(request, contract::Add::valid_from).await?;
         let effect = self.effect(editor, energy, epochs.end);
-        if !editor.report_waiting(&response, editor.date()?, &effect).await {
+        if !signatures::report_waiting(editor, &response, editor.date()?, &effect).await {
             let written: WrittenContract = response.parse(contract::Add::NAME)?;
             let first = written.fields.valid_from.unwrap_or(epochs.start);
             say(&format!("From {}, {effect}.", editor.calendar.show(first)));

@@ -6,7 +6,7 @@ use causes::{Command, Failure};
 use clap::{ArgGroup, Args};
 use formatting::{cents, kwh, quantity};
 use gridseal_client::Connector;
-use ppa::conflicts::{self, Effect};
+use ppa::conflicts::Effect;
 use ppa::editor::Editor;
 use ppa::limit::Limit;
 use ppa::waiting::{Kind, Request};
@@ -19,7 +19,7 @@ use session::Response;
 use terminal::text::{self, say};
 
 use super::options::Options;
-use super::{resealing, rivals};
+use super::{resealing, rivals, signatures};
 use crate::cli::printed_commands::{Printed as _, complete, printed, quoted};
 
 /// The length of an id, in characters.
@@ -89,19 +89,19 @@ impl Change {
             kind: Kind::Version { price, energy },
         };
         if !drops && !differs(old) {
-            conflicts::resolve(&editor, &wanted, slice::from_ref(&ppa), Effect::Nothing).await?;
+            signatures::resolve(&editor, &wanted, slice::from_ref(&ppa), Effect::Nothing, None).await?;
             say(&format!(
                 "Nothing was changed: from {}, {effect} already.",
                 calendar.show(old.valid_from)
             ));
             return Ok(());
         }
-        conflicts::resolve(&editor, &wanted, slice::from_ref(&ppa), Effect::Write { harm }).await?;
+        signatures::resolve(&editor, &wanted, slice::from_ref(&ppa), Effect::Write, harm).await?;
 
         let mut request = Replace::new(&newest.id, "", price, energy).drop_later(drops);
         request.valid_from = given;
         let response = send(&editor, &ppa, request).await?;
-        if editor.report_waiting(&response, given, &effect).await {
+        if signatures::report_waiting(&editor, &response, given, &effect).await {
             for version in lost {
                 say(&format!(
                     "Approving it drops the change to {}.",

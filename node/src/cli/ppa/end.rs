@@ -6,9 +6,8 @@ use causes::{Command, Failure};
 use clap::Args;
 use gridseal_client::Connector;
 use ledger::model::contract::Change;
-use ppa::conflicts::{self, Effect};
+use ppa::conflicts::Effect;
 use ppa::waiting::{Kind, Request};
-use ppa::wording::how_to_replace;
 use protocol::Call as _;
 use protocol::request::contract::Cancel;
 use protocol::response::books::contract::WrittenContract;
@@ -16,7 +15,7 @@ use protocol::response::books::ppa::Ppa;
 use terminal::text::say;
 
 use super::options::Options;
-use super::resealing;
+use super::{resealing, signatures};
 use crate::cli::printed_commands::{Printed as _, quoted};
 
 /// End a PPA, so that it delivers nothing from a date on. With --from start, it never delivered.
@@ -71,7 +70,7 @@ impl End {
             kind: Kind::Status(Change::Cancel),
         };
         if is_done {
-            conflicts::resolve(&editor, &ending, slice::from_ref(&ppa), Effect::Nothing).await?;
+            signatures::resolve(&editor, &ending, slice::from_ref(&ppa), Effect::Nothing, None).await?;
             say(&format!(
                 "Nothing was changed: from {old_end}, {id} already delivers nothing."
             ));
@@ -92,14 +91,14 @@ impl End {
                 "{id} expires at {old_end}, and a later end can't extend it"
             ))
         };
-        conflicts::resolve(&editor, &ending, slice::from_ref(&ppa), Effect::Write { harm }).await?;
+        signatures::resolve(&editor, &ending, slice::from_ref(&ppa), Effect::Write, harm).await?;
 
         let mut request = Cancel::new(ppa.id());
         // For a key with roles, the ledger's own default is the next epoch, plus the notice.
         request.valid_from = if editor.has_roles() { given } else { Some(wanted) };
         let response = editor.send(&request).await?;
         let effect = format!("{id} delivers nothing");
-        if editor.report_waiting(&response, given, &effect).await {
+        if signatures::report_waiting(&editor, &response, given, &effect).await {
             return Ok(());
         }
         let written: WrittenContract = response.parse(Cancel::NAME)?;
@@ -136,4 +135,13 @@ impl End {
 
 fn advise_voiding(ppa: &Ppa) {
     say(&format!("If its terms were wrong, {}.", how_to_replace(ppa.id())));
+}
+
+/// How to correct a term that no version can change.
+pub(super) fn how_to_replace(id: &str) -> String {
+    let void = Command::new("ppa end").operand(id).option("from", "start");
+    format!(
+        "void it with `{}`, and add it again under a new id",
+        void.printed()
+    )
 }

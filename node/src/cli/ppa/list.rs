@@ -13,13 +13,11 @@ use ppa::generated::{Origin, UNLIMITED};
 use ppa::merit_order::{later_orders, ranked};
 use ppa::pool::{self, Sharing};
 use ppa::waiting::{self, Kind, Waiting};
-use ppa::wording::names;
+use ppa::wording::{listed, names};
 use proofs::table;
 use protocol::request::{access, asset};
 use protocol::response::books::ppa::{Ppa, Version};
-use session::Session;
-use session::epoch_clock::EpochClock;
-use session::ppas;
+use session::{Session, ppas};
 use terminal::outln;
 use terminal::text::{self, say};
 
@@ -68,16 +66,15 @@ impl List {
     pub(super) async fn run(mut self, connector: &Connector) -> Result<(), Failure> {
         self.connection.needs(Role::Reader, self.asset.as_deref());
 
-        let client = self.connection.connect(TIMEOUT, connector).await?;
-        let client = self.zone.apply(client);
-        let zone = client.zone().await?;
-        let calendar = Calendar::new(EpochClock::fetch(&client).await?, zone);
-        let all = ppas::of(&client, self.asset.as_deref()).await?;
+        let session = self.connection.connect(TIMEOUT, connector).await?;
+        let session = self.zone.apply(session);
+        let calendar = Calendar::fetch(&session).await?;
+        let all = ppas::of(&session, self.asset.as_deref()).await?;
         if all.is_empty()
             && let Some(asset) = &self.asset
         {
             // A mistyped name must not look like an asset without PPAs.
-            client.fetch(0, &asset::Get::new(asset)).await?;
+            session.fetch(0, &asset::Get::new(asset)).await?;
         }
         let mut ppas = ranked(&Vec::from_iter(&all), calendar.current());
         ppas.sort_by_key(|ppa| ppa.roles()[0]);
@@ -85,13 +82,13 @@ impl List {
             return print(&ppas, true);
         }
 
-        let requests = self.requests(&client, &all).await?;
+        let requests = self.requests(&session, &all).await?;
         let is_summed = !self.all && self.asset.is_none();
         if is_summed {
             ppas.retain(|ppa| Origin::of(ppa).is_none());
         }
 
-        let is_private = client.fetch(0, &access::List::new().limit(1)).await?.filtered;
+        let is_private = session.fetch(0, &access::List::new().limit(1)).await?.filtered;
         if all.is_empty() && is_private {
             say(
                 "Your key may read no PPA here. That takes the role operator, reader or auditor on its seller or buyer.",
@@ -111,8 +108,8 @@ impl List {
     }
 
     /// The requests that the reader has signed or is asked to sign.
-    async fn requests(&self, client: &Session, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
-        let mut requests = waiting::read_all(client, ppas).await?;
+    async fn requests(&self, session: &Session, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
+        let mut requests = waiting::read_all(session, ppas).await?;
         requests.retain(|waiting| match (&waiting.request.kind, &self.asset) {
             (Kind::Add(new), Some(asset)) => new.roles.contains(asset),
             _ => true,
@@ -142,11 +139,23 @@ fn print_table(ppas: &[&Ppa], calendar: &Calendar) {
         say("Where no price is shown, the community file has it.");
     }
     for sales in ppas.chunk_by(|a, b| a.roles()[0] == b.roles()[0]) {
-        for sentence in pool::describe_all(sales, calendar.current()) {
-            say(&sentence);
+        for pool in pool::all(sales, calendar.current()) {
+            print_pool(&pool);
         }
         announce(sales, calendar);
     }
+}
+
+fn print_pool(pool: &[&Ppa]) {
+    let how = match Sharing::of(pool[0]) {
+        Some(Sharing::Fixed { .. }) => "by fixed shares",
+        _ => "in proportion to the buyers' needs",
+    };
+    say(&format!(
+        "{} has a pool, which divides its surplus {how}: {}.",
+        quoted(pool[0].roles()[0]),
+        listed(pool)
+    ));
 }
 
 fn print_waiting(ppas: &[&Ppa], requests: &[Waiting], calendar: &Calendar, is_private: bool) {

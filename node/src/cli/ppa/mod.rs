@@ -12,6 +12,7 @@ mod order;
 mod place;
 mod resealing;
 mod rivals;
+mod signatures;
 
 use causes::Failure;
 use clap::{Args, Subcommand};

@@ -33,13 +33,8 @@ pub(in crate::cli) struct Options {
 
 impl Options {
     pub(super) async fn open(&self, connector: &Connector) -> Result<Editor<'_>, Failure> {
-        let client = self
-            .connection
-            .connect(TIMEOUT, connector)
-            .await?
-            .needing(Role::Operator, None);
-        let client = self.zone.apply(client);
-        let zone = client.zone().await?;
-        Editor::open(client, zone, self.from.as_deref(), self.force).await
+        let session = self.connection.connect(TIMEOUT, connector).await?;
+        let session = self.zone.apply(session.needing(Role::Operator, None));
+        Ok(Editor::open(session, self.from.as_deref(), self.force).await?)
     }
 }

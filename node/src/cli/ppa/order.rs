@@ -4,9 +4,11 @@ use causes::{Command, Failure};
 use clap::Args;
 use gridseal_client::Connector;
 use ppa::booked::Booked;
-use ppa::conflicts::{self, Effect};
+use ppa::conflicts::Effect;
 use ppa::editor::Editor;
-use ppa::merit_order::{changed_rank, is_set, is_set_from, later_orders, ranked, span, split_pool};
+use ppa::merit_order::{
+    RankChange, changed_rank, is_set, is_set_from, later_orders, ranked, span, split_pool,
+};
 use ppa::waiting::{Kind, Request};
 use ppa::wording::names;
 use protocol::Call as _;
@@ -17,7 +19,7 @@ use session::ppas;
 use terminal::text::say;
 
 use super::options::Options;
-use super::resealing;
+use super::{resealing, signatures};
 use crate::cli::printed_commands::{Printed as _, printed, quoted};
 use crate::cli::support::id::parse_id;
 
@@ -46,7 +48,7 @@ impl Order {
         let first = given.unwrap_or(calendar.next());
         editor.refuse_community(&self.seller).await?;
         editor.refuse_unreadable(&self.seller)?;
-        let all = ppas::of(&editor.client, Some(&self.seller)).await?;
+        let all = ppas::of(&editor.session, Some(&self.seller)).await?;
         let sales = all.iter().filter(|ppa| ppa.roles()[0] == self.seller);
         let (owned, foreign): (Vec<&Ppa>, Vec<&Ppa>) =
             sales.partition(|ppa| ppa.current.fields.asset == self.seller);
@@ -68,7 +70,7 @@ impl Order {
         };
 
         if is_set_from(&wanted, first) {
-            conflicts::resolve(&editor, &ordering, &all, Effect::Nothing).await?;
+            signatures::resolve(&editor, &ordering, &all, Effect::Nothing, None).await?;
             say(&format!(
                 "Nothing was changed: from {}, {effect}.",
                 calendar.show(first)
@@ -90,14 +92,15 @@ impl Order {
             let later =
                 later.map(|epoch| format!("drop the later order of {seller}, from {}", calendar.show(epoch)));
             let pool = split.map(|pool| format!("split the pool of {pool}, which then no longer share"));
-            let rank = changed_rank(&editor, &wanted, first).await?;
+            let rank = changed_rank(&editor.session, &wanted, first).await?;
+            let rank = rank.as_ref().map(describe_rank_change);
             let harms: Vec<String> = [later, pool, rank].into_iter().flatten().collect();
             let harm = (!harms.is_empty()).then(|| format!("this would {}", harms.join(", and ")));
-            conflicts::resolve(&editor, &ordering, &all, Effect::Write { harm }).await?;
+            signatures::resolve(&editor, &ordering, &all, Effect::Write, harm).await?;
 
             let request = Set::new(&self.seller, ids);
             let response = editor.send_dated(request, Set::valid_from).await?;
-            if !editor.report_waiting(&response, given, &effect).await {
+            if !signatures::report_waiting(&editor, &response, given, &effect).await {
                 let order: Vec<Contract> = response.parse(Set::NAME)?;
                 let first = order
                     .first()
@@ -163,6 +166,11 @@ impl Order {
         wanted.extend(rest);
         Ok(wanted)
     }
+}
+
+fn describe_rank_change(change: &RankChange) -> String {
+    let [buyer, sale, rival] = [&change.buyer, &change.sale, &change.rival].map(|id| quoted(id));
+    format!("change whether {buyer} buys first under {sale} or under another seller's {rival}")
 }
 
 /// The indented command that sets an order from an epoch on.

@@ -1,13 +1,14 @@
-//! Tells which PPAs are served before a new one, and how to change that.
+//! Tells which PPAs are served before a new one or share a pool with it, and how to change that.
 
 use causes::{Command};
 use ppa::editor::Editor;
 use ppa::merit_order::{later_orders, ranked, split_pool};
-use ppa::pool::{self, Sharing};
-use ppa::wording::{how_to_replace, listed, names};
+use ppa::pool::{self, Admission, Sharing};
+use ppa::wording::{listed, listed_ids, names};
 use protocol::response::books::ppa::Ppa;
 use terminal::text::say;
 
+use super::end::how_to_replace;
 use super::order;
 use crate::cli::printed_commands::{Printed as _, printed, quoted};
 
@@ -59,6 +60,43 @@ pub(super) fn advise(editor: &Editor<'_>, new: &Ppa, all: &[Ppa]) {
     let is_advised = predecessor(new, all).is_some_and(|old| advise_old_place(editor, new, old, all));
     if !is_advised {
         advise_first_place(editor, new, ahead);
+    }
+}
+
+/// Says what a new PPA means for the others of its pool.
+pub(super) fn describe_pool(id: &str, admission: &Admission<'_>) {
+    if admission.members.is_empty() {
+        return;
+    }
+
+    let effect = match admission.newcomer.sharing {
+        Sharing::Fixed { .. } => "The others keep their shares.",
+        Sharing::ByNeed => "That reduces what the others get whenever the surplus isn't enough for all.",
+    };
+    let others = listed_ids(admission.members.iter().map(|member| member.id.as_str()));
+    say(&format!("{} is in a pool with {others}. {effect}", quoted(id)));
+}
+
+/// Says whether the pool's other buyers have a say in a proposal. For any other request, the node names those
+/// who must sign.
+pub(super) fn describe_pool_approvals(editor: &Editor<'_>, admission: &Admission<'_>) {
+    if admission
+        .members
+        .iter()
+        .all(|member| editor.operates(&member.buyer))
+    {
+        return;
+    }
+
+    // The past needs all counterparties, and the future no member of the pool (docs/internals/rules.md,
+    // "The past" and "The future").
+    if admission.newcomer.epochs.start < editor.calendar.next() {
+        say(&format!(
+            "It begins in the past, so once its buyer has approved it, the seller and the other buyers must approve it too. `{}` then shows it to them.",
+            printed("pending")
+        ));
+    } else {
+        say("Their buyers don't have to approve it.");
     }
 }
 

@@ -36,7 +36,7 @@ pub(super) async fn advise_where(editor: &Editor<'_>, booked: Booked<'_>, change
         return false;
     }
 
-    match booked.periods(&editor.client, ended.clone()).await {
+    match booked.periods(&editor.session, ended.clone()).await {
         Ok(periods) if periods.is_empty() => return false,
         Ok(periods) => report(editor, &periods).await,
         // The write has succeeded, so a failed read must not fail the command.
@@ -57,7 +57,7 @@ async fn report(editor: &Editor<'_>, periods: &[Range<u64>]) {
     }
 
     let epoch_ms = editor.calendar.epoch_ms();
-    if !seal_right::may_seal(&editor.client).await {
+    if !seal_right::may_seal(&editor.session).await {
         say(&format!(
             "This reaches epochs that have ended. Once their values are booked, ask {} to seal them for final bills:",
             seal_right::SEALING_PARTY

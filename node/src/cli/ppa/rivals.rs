@@ -54,7 +54,7 @@ async fn longest_notice(editor: &Editor<'_>, rivals: &[&str]) -> Option<u64> {
 
     let mut longest = 0;
     for rival in rivals {
-        let theirs = ppas::of(&editor.client, Some(rival)).await.ok()?;
+        let theirs = ppas::of(&editor.session, Some(rival)).await.ok()?;
         longest = theirs.iter().map(notice).max()?.max(longest);
     }
     Some(longest)
