@@ -33,7 +33,7 @@ mod ppa_spot;
 mod resealing;
 mod signing;
 mod simulated;
-mod study;
+pub mod study;
 mod study_inputs;
 mod time_zone;
 pub mod up;

@@ -6,7 +6,7 @@ use serde_json::json;
 
 /// Two roofs with the same claim to Anna, whose turns go by the age of their agreements; and Ben, who gets a
 /// part of what is left.
-pub(super) const NEIGHBOURS: &str = r#"
+pub(crate) const NEIGHBOURS: &str = r#"
 name = "Neighbours"
 time_zone = "Europe/Vienna"
 grid_co2 = "400 g/kWh"
@@ -53,7 +53,7 @@ sharing = { key = "fixed", shares = { East = "1/3", Anna = "1/3", Ben = "1/3" } 
 "#;
 
 /// Two hours at noon on 1 June 2026.
-pub(super) fn neighbours() -> String {
+pub(crate) fn neighbours() -> String {
     let row = |quarter: u64| {
         let (epoch, sun) = (1_978_120 + quarter, 300 + 70 * quarter);
         let (east, west, anna, ben) = (sun, sun + 13, 500 + 31 * quarter, 900 - 90 * quarter);

@@ -1,6 +1,5 @@
 //! Compares the signed seals with the study.
 
-use causes::Failure;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ledger::query::certificate::{self, Proof, VerifyError};
 use ledger::{ClusterId, NodeId, PublicKey};
@@ -8,6 +7,7 @@ use protocol::request::balancing;
 use session::Session;
 use study::{Group, Seals};
 
+use crate::Error;
 use crate::results::figures;
 
 /// The maximum number of concurrent requests.
@@ -18,7 +18,7 @@ const NAMED: usize = 10;
 const TRIES: usize = 10;
 
 /// The result of the comparison so far.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub struct Compared {
     /// The number of quantities that were compared.
     pub count: u64,
@@ -33,12 +33,12 @@ impl Compared {
     /// Compares a quarter-hour's seals with the study, and returns their proofs, a line each.
     pub async fn add(
         &mut self,
-        client: &Session,
+        session: &Session,
         group: &Group<'_>,
         epoch: u64,
-    ) -> Result<Vec<String>, Failure> {
+    ) -> Result<Vec<String>, Error> {
         let assets = group.sealed_assets();
-        let asked = stream::iter(assets.iter().map(|asset| proof(client, asset, epoch)));
+        let asked = stream::iter(assets.iter().map(|asset| proof(session, asset, epoch)));
         let proofs: Vec<(String, Proof)> = asked.buffered(AT_ONCE).try_collect().await?;
         let seals = proofs.iter().map(|(_, proof)| &proof.seal);
         let seals: Seals = seals
@@ -55,11 +55,11 @@ impl Compared {
 }
 
 /// Fetches and verifies the proof of an asset's newest seal. Returns it both as a line of JSON and parsed.
-pub(crate) async fn proof(client: &Session, asset: &str, epoch: u64) -> Result<(String, Proof), Failure> {
+pub(crate) async fn proof(session: &Session, asset: &str, epoch: u64) -> Result<(String, Proof), Error> {
     let request = balancing::Proof::new(asset, epoch);
     let mut tries = 0;
     loop {
-        let response = client.fetch(0, &request).await?;
+        let response = session.fetch(0, &request).await?;
         let line = serde_json::json!(response).to_string();
         let proof = response.proof;
         // This uses the keys in the proof itself. `gridseal verify` checks them against the genesis.
@@ -70,9 +70,8 @@ pub(crate) async fn proof(client: &Session, asset: &str, epoch: u64) -> Result<(
             Ok(_) => return Ok((line, proof)),
             Err(VerifyError::Quorum { .. }) if tries < TRIES => tries += 1,
             Err(error) => {
-                return Err(Failure::broken(format!(
-                    "the proof of {asset}, epoch {epoch}: {error}"
-                )));
+                let asset = asset.to_owned();
+                return Err(Error::InvalidProof { asset, epoch, error });
             }
         }
     }

@@ -2,7 +2,6 @@
 //!
 //! The study supplies the parameters of each write as JSON, which its replays also export.
 
-use causes::Failure;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gridseal_client::ApiRequest;
 use protocol::Call;
@@ -10,45 +9,48 @@ use protocol::request::{asset, balancing, contract};
 use protocol::response::books::contract::Contract;
 use serde::Serialize;
 use serde_json::{Value, json};
-use session::Session;
-use session::{idempotency, sealing, totals};
-use study::{Group, ManifestEntry};
+use session::{Session, idempotency, sealing, totals};
+use study::{Group, ManifestEntry, Record};
+
+use crate::Error;
 
 /// The maximum number of firm contracts that are sent concurrently.
 const AT_ONCE: usize = 16;
 
 /// Creates the assets and standing contracts that are missing, and returns the ages of the agreements.
-pub async fn open(client: &Session, group: &Group<'_>) -> Result<Vec<u64>, Failure> {
+pub async fn open(session: &Session, group: &Group<'_>) -> Result<Vec<u64>, Error> {
     for asset in group.assets() {
-        ensure_asset(client, &asset).await?;
+        ensure_asset(session, &asset).await?;
     }
     let mut ages = Vec::new();
     for agreement in group.agreements() {
-        let existing = ensure_contract(client, &agreement).await?;
-        let no_age = || Failure::broken(format!("contract {} has no age", existing.fields.id));
-        ages.push(existing.age.ok_or_else(no_age)?.into());
+        let existing = ensure_contract(session, &agreement).await?;
+        let age = existing.age.ok_or(Error::NoAge {
+            contract: agreement.id,
+        })?;
+        ages.push(age.into());
     }
     for contract in group.shared_contracts() {
-        ensure_contract(client, &contract).await?;
+        ensure_contract(session, &contract).await?;
     }
     Ok(ages)
 }
 
 /// Books a quarter-hour, and seals it.
-pub(crate) async fn book(client: &Session, group: &Group<'_>, epoch: u64) -> Result<(), Failure> {
-    let deliveries = stream::iter(group.firm_deliveries(epoch)).map(|contract| deliver(client, contract));
+pub(crate) async fn book(session: &Session, group: &Group<'_>, epoch: u64) -> Result<(), Error> {
+    let deliveries = stream::iter(group.firm_deliveries(epoch)).map(|contract| deliver(session, contract));
     deliveries.buffer_unordered(AT_ONCE).try_collect::<()>().await?;
     for rows in group.totals(epoch).chunks(totals::BATCH) {
-        write::<balancing::SetSettlements>(client, &rows.into()).await?;
+        write::<balancing::SetSettlements>(session, &rows.into()).await?;
     }
-    seal(client, epoch, group.id()).await
+    seal(session, epoch, group.id()).await
 }
 
 /// Adds a firm contract. One that exists is from an earlier run; the seal will show whether its energy is
 /// right.
-async fn deliver(client: &Session, contract: Value) -> Result<(), Failure> {
+async fn deliver(session: &Session, contract: Value) -> Result<(), Error> {
     let ask = ApiRequest::once(contract::Add::NAME, &contract, idempotency::random_key()?);
-    let answer = client.call(0, &ask).await?;
+    let answer = session.call(0, &ask).await?;
     if answer.code() != "contract_exists" {
         answer.done(&ask.action)?;
     }
@@ -56,61 +58,57 @@ async fn deliver(client: &Session, contract: Value) -> Result<(), Failure> {
 }
 
 /// Seals the asset whose id contains the manifest's digest.
-pub(crate) async fn enter(client: &Session, entry: &ManifestEntry) -> Result<(), Failure> {
-    let [asset, total] = entry.bookings();
+pub(crate) async fn enter(session: &Session, entry: &ManifestEntry) -> Result<(), Error> {
+    let (asset, total) = entry.bookings();
     let (id, epoch) = entry.seal();
-    ensure_asset(client, &asset).await?;
-    write::<balancing::SetSettlements>(client, &json!([total])).await?;
-    seal(client, epoch, &id).await
+    ensure_asset(session, &asset).await?;
+    write::<balancing::SetSettlements>(session, &json!([total])).await?;
+    seal(session, epoch, &id).await
 }
 
-async fn seal(client: &Session, epoch: u64, under: &str) -> Result<(), Failure> {
-    let result = sealing::seal_one(client, 0, epoch, Some(under), &idempotency::random_key()?).await?;
-    Ok(sealing::require_complete(client, &result).await?)
+async fn seal(session: &Session, epoch: u64, under: &str) -> Result<(), Error> {
+    let result = sealing::seal_one(session, 0, epoch, Some(under), &idempotency::random_key()?).await?;
+    Ok(sealing::require_complete(session, &result).await?)
 }
 
-async fn write<W: Call>(client: &Session, params: &Value) -> Result<W::Response, Failure> {
+async fn write<W: Call>(session: &Session, params: &Value) -> Result<W::Response, Error> {
     let request = ApiRequest::once(W::NAME, params, idempotency::random_key()?);
-    Ok(client.call(0, &request).await?.parse_done(W::NAME)?)
+    Ok(session.call(0, &request).await?.parse_done(W::NAME)?)
 }
 
-async fn ensure_asset(client: &Session, params: &Value) -> Result<(), Failure> {
-    let id = params[protocol::request::common::ASSET.name]
-        .as_str()
-        .unwrap_or_default();
-    ensure::<asset::Upsert, _>(client, id, &asset::Get::new(id), params)
-        .await
-        .map(drop)
+async fn ensure_asset(session: &Session, record: &Record) -> Result<(), Error> {
+    ensure::<asset::Upsert, _>(session, record, &asset::Get::new(&record.id)).await?;
+    Ok(())
 }
 
-async fn ensure_contract(client: &Session, params: &Value) -> Result<Contract, Failure> {
-    let id = params[contract::NEW_ID.name].as_str().unwrap_or_default();
-    ensure::<contract::Add, _>(client, id, &contract::Get::new(id), params).await
+async fn ensure_contract(session: &Session, record: &Record) -> Result<Contract, Error> {
+    ensure::<contract::Add, _>(session, record, &contract::Get::new(&record.id)).await
 }
 
-/// Reads a record, after creating it with `W` if it is missing. Fails if it differs from any of `params`.
+/// Reads a record, after creating it with `W` if it is missing. Fails if it differs from any of its parameters.
 async fn ensure<W: Call, R: Call<Response: Serialize>>(
-    client: &Session,
-    id: &str,
+    session: &Session,
+    record: &Record,
     read: &R,
-    params: &Value,
-) -> Result<R::Response, Failure> {
-    let response = client.call(0, &ApiRequest::of(read)).await?;
+) -> Result<R::Response, Error> {
+    let response = session.call(0, &ApiRequest::of(read)).await?;
     // Where reads are private, a missing contract gets the same 403 as somebody else's.
-    let record: R::Response = if response.is_not_found() || response.status == 403 {
-        write::<W>(client, params).await?;
-        client.fetch(0, read).await?
+    let existing: R::Response = if response.is_not_found() || response.status == 403 {
+        write::<W>(session, &record.params).await?;
+        session.fetch(0, read).await?
     } else {
         response.parse(R::NAME)?
     };
-    let actual = json!(record);
-    let mut expected = params.as_object().into_iter().flatten();
-    match expected.find(|(name, value)| actual[*name] != **value) {
-        None => Ok(record),
-        Some((name, value)) => Err(Failure::refused(format!(
-            "{} already exists in this cluster with other values: its {name} is {}, not {value}. Another `name` in the community's file gives other ids",
-            json!(id),
-            actual[name]
-        ))),
+
+    let actual = json!(existing);
+    let mut params = record.params.as_object().into_iter().flatten();
+    match params.find(|(field, expected)| actual[*field] != **expected) {
+        None => Ok(existing),
+        Some((field, expected)) => Err(Error::IdTaken {
+            id: record.id.clone(),
+            field: field.clone(),
+            actual: actual[field].clone(),
+            expected: expected.clone(),
+        }),
     }
 }

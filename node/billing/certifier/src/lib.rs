@@ -4,6 +4,9 @@
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
 pub mod comparison;
+mod error;
 pub mod group;
 pub mod results;
 pub mod run;
+
+pub use error::{Error, LineFault};

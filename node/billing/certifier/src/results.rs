@@ -5,11 +5,11 @@ use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 
 use books::verify::{TrustedKeys, seals};
-use causes::Failure;
-use formatting::thousands;
 use ledger::model::seal::Seal;
 use ledger::query::consistency::History;
 use study::{InputsFound, Results, SealFigures, Seals};
+
+use crate::{Error, LineFault};
 
 /// The file in a folder of results that has the proofs, one a line.
 pub const CERTIFICATES: &str = "certificates.ndjson";
@@ -33,110 +33,77 @@ pub(crate) fn figures(seal: &Seal) -> SealFigures {
 }
 
 /// Results that match their manifest.
+#[derive(Debug, PartialEq, Eq)]
 pub struct Verdict {
-    /// What is proved, and what is not.
-    pub words: String,
-    /// Whether trusted keys certify them.
-    pub is_certified: bool,
+    /// The number of files in the manifest.
+    pub files: usize,
+    /// The manifest's digest.
+    pub digest: String,
+    /// How many of the study's input files were compared.
+    pub inputs: InputsFound,
+    /// Whether the meter values came from files.
+    pub has_meter_files: bool,
+    /// `None` if the manifest doesn't say that they are certified. A caller who has keys must then refuse them,
+    /// because deleting the certificates would otherwise let a changed study pass.
+    pub sealed: Option<Sealed>,
+}
+
+/// What the certificates show.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Sealed {
+    /// Whether trusted keys have signed them.
+    pub is_trusted: bool,
+    /// The cluster that has sealed the manifest's digest.
+    pub cluster: String,
+    /// The certified period, as the manifest has it.
+    pub period: String,
+    /// Whether that is the whole study.
+    pub is_whole: bool,
+    /// The number of seals.
+    pub seals: usize,
+    /// The number of bills that were recomputed.
+    pub bills: usize,
+}
+
+impl Verdict {
+    /// Whether trusted keys certify the results.
+    pub fn is_certified(&self) -> bool {
+        self.sealed.as_ref().is_some_and(|sealed| sealed.is_trusted)
+    }
 }
 
 /// Without `trusted` keys, everything is checked except who signed.
-pub fn check(
-    folder: &Path,
-    inputs: Option<&Path>,
-    trusted: Option<&TrustedKeys>,
-) -> Result<Verdict, Failure> {
-    let results = Results::open(folder).map_err(Failure::usage)?;
+pub fn check(folder: &Path, inputs: Option<&Path>, trusted: Option<&TrustedKeys>) -> Result<Verdict, Error> {
+    let results = Results::open(folder).map_err(Error::NoResults)?;
+    let verdict = |files, sealed| {
+        Ok(Verdict {
+            files,
+            digest: results.digest().to_owned(),
+            inputs: results.check_inputs(inputs).map_err(Error::ResultsDiffer)?,
+            has_meter_files: results.has_meter_files(),
+            sealed,
+        })
+    };
     let (Some(cluster), Some((period, is_whole))) = (results.cluster(), results.period()) else {
-        let words = check_uncertified(&results, folder, inputs)?;
-        // With keys, a certificate is required; otherwise deleting it would let a changed study pass.
-        if trusted.is_some() {
-            return Err(Failure::refused(words));
-        }
-        return Ok(Verdict {
-            words,
-            is_certified: false,
-        });
+        return verdict(results.check_files().map_err(Error::ResultsDiffer)?, None);
     };
 
     let seals = read_seals(&folder.join(CERTIFICATES), cluster, trusted)?;
     // Check the manifest's sealed digest first, because a changed manifest would otherwise be reported as a
     // changed report.
-    results.check_entry(&seals).map_err(Failure::refused)?;
-    let files = results.check_files().map_err(Failure::refused)?;
-    let bills = results.check_seals(&seals).map_err(Failure::refused)?;
-    let found = results.check_inputs(inputs).map_err(Failure::refused)?;
+    results.check_entry(&seals).map_err(Error::ResultsDiffer)?;
+    let files = results.check_files().map_err(Error::ResultsDiffer)?;
+    let bills = results.check_seals(&seals).map_err(Error::ResultsDiffer)?;
 
-    let count = thousands(seals.values().map(|seals| seals.len() as i128).sum());
-    let (verdict, not_proved) = match trusted {
-        Some(_) => (
-            "VALID: the results are certified",
-            "Not proved: that the meters told the truth.",
-        ),
-        None => (
-            "CONSISTENT, SIGNERS NOT CHECKED: the results agree with their certificates",
-            "Not proved: who signed. Anyone can make certificates with keys of their own; give the cluster's with --genesis or --keys.",
-        ),
+    let sealed = Sealed {
+        is_trusted: trusted.is_some(),
+        cluster: cluster.to_owned(),
+        period: period.to_owned(),
+        is_whole,
+        seals: seals.values().map(Seals::len).sum(),
+        bills,
     };
-    let scope = if is_whole {
-        "equal those in members.csv"
-    } else {
-        "equal those in certified_bills.csv. The rest of the study is unchanged since certification, but not recomputed"
-    };
-    let lines = [
-        format!("{verdict}."),
-        format!(
-            "All {files} files match the manifest, whose digest {} is sealed in cluster {cluster}.",
-            results.digest()
-        ),
-        format!("All {count} seals that the study should have are present and final."),
-        format!("The {bills} bills from {period}, recomputed from the sealed energy and the terms, {scope}."),
-        inputs_line(&results, found),
-        not_proved.to_owned(),
-    ];
-    Ok(Verdict {
-        words: lines.join("\n"),
-        is_certified: trusted.is_some(),
-    })
-}
-
-fn check_uncertified(results: &Results, folder: &Path, inputs: Option<&Path>) -> Result<String, Failure> {
-    let files = results.check_files().map_err(Failure::refused)?;
-    let found = results.check_inputs(inputs).map_err(Failure::refused)?;
-    let mut lines = vec![
-        "NOT CERTIFIED: nothing in these results is certified, and no bill was recomputed.".to_owned(),
-        format!("All {files} files match the manifest, and the tables add up."),
-        inputs_line(results, found),
-        format!(
-            "An uncertified manifest can be edited along with the files. Compare its digest with a trusted copy: {}",
-            results.digest()
-        ),
-    ];
-    if folder.join(CERTIFICATES).exists() {
-        lines.push(format!(
-            "The manifest doesn't mention {CERTIFICATES}, which may be from an earlier run."
-        ));
-    }
-    Ok(lines.join("\n"))
-}
-
-fn inputs_line(results: &Results, found: InputsFound) -> String {
-    let files = files_line(found);
-    if results.has_meter_files() {
-        files
-    } else {
-        format!("The meter values came from memory, not from files, and were not compared. {files}")
-    }
-}
-
-fn files_line(InputsFound { compared, listed }: InputsFound) -> String {
-    match compared {
-        0 if listed == 0 => "The study had no input files.".to_owned(),
-        0 => "The input files were not compared: the study's community file is not beside the results, or was changed. --inputs names its folder."
-            .to_owned(),
-        _ if compared == listed => format!("All {listed} input files are unchanged."),
-        _ => format!("{compared} of {listed} input files are unchanged; the others were not found."),
-    }
+    verdict(files, Some(sealed))
 }
 
 /// Verifies each proof, by the keys that it names itself if none are trusted, and returns the seals by epoch.
@@ -144,20 +111,24 @@ fn read_seals(
     path: &Path,
     cluster: &str,
     trusted: Option<&TrustedKeys>,
-) -> Result<BTreeMap<u64, Seals>, Failure> {
-    let failed = |why: &dyn std::fmt::Display| Failure::refused(format!("{}: {why}", path.display()));
+) -> Result<BTreeMap<u64, Seals>, Error> {
     if !path.is_file() {
-        return Err(failed(
-            &"the file is missing, though the manifest says that the results are certified",
-        ));
+        return Err(Error::MissingCertificates { path: path.into() });
     }
-    let file = std::fs::File::open(path).map_err(|error| failed(&error))?;
+    let file = std::fs::File::open(path).map_err(|error| Error::UnreadableCertificates {
+        path: path.into(),
+        error,
+    })?;
 
     let mut seals = BTreeMap::<u64, Seals>::new();
     let mut history = History::default();
     for (number, line) in (1_u64..).zip(BufReader::new(file).lines()) {
-        let invalid = |why: &dyn std::fmt::Display| failed(&format!("line {number}: {why}"));
-        let line = line.map_err(|error| invalid(&error))?;
+        let invalid = |fault| Error::InvalidCertificate {
+            path: path.into(),
+            line: number,
+            fault: Box::new(fault),
+        };
+        let line = line.map_err(|error| invalid(LineFault::Unreadable(error)))?;
         if line.trim().is_empty() {
             continue;
         }
@@ -167,33 +138,69 @@ fn read_seals(
             None => seals::parse(&line)
                 .and_then(|proof| seals::check(&line, &TrustedKeys::named_in(&proof.voters))),
         };
-        let (proof, verified) = verified.map_err(|error| invalid(&Failure::from(error).message.printed()))?;
+        let (proof, verified) = verified.map_err(|error| invalid(LineFault::Unproved(error)))?;
         history.add(&proof, &verified.verdict, &verified.lineage);
 
         let seal = &proof.seal;
         if seal.cluster.to_string() != cluster {
-            return Err(invalid(&format!(
-                "the seal is of cluster {}, the results of {cluster}",
-                seal.cluster
-            )));
+            return Err(invalid(LineFault::OtherCluster {
+                of_seal: seal.cluster,
+                of_results: cluster.to_owned(),
+            }));
         }
         let of_epoch = seals.entry(seal.epoch.get()).or_default();
         if of_epoch
             .insert(seal.asset.as_str().to_owned(), figures(seal))
             .is_some()
         {
-            return Err(invalid(&format!(
-                "a second seal of {} for epoch {}",
-                seal.asset, seal.epoch
-            )));
+            return Err(invalid(LineFault::SecondSeal {
+                asset: seal.asset.clone(),
+                epoch: seal.epoch,
+            }));
         }
     }
 
     if history.conflicts().is_empty() {
         Ok(seals)
     } else {
-        Err(failed(
-            &"the proofs conflict; verify this file by itself for the details",
-        ))
+        Err(Error::ConflictingCertificates { path: path.into() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::assert_matches;
+
+    use causes::{Explain as _, Kind};
+
+    use super::*;
+
+    #[test]
+    fn a_folder_without_a_manifest_is_the_users_mistake() {
+        let folder = tempfile::tempdir().expect("a folder");
+
+        let error = check(folder.path(), None, None).expect_err("it is empty");
+
+        assert_matches!(error, Error::NoResults(_));
+        assert_eq!(error.kind(), Kind::Usage);
+    }
+
+    #[test]
+    fn missing_or_malformed_certificates_fail_the_verification() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join(CERTIFICATES);
+        let refusal = || {
+            let error = read_seals(&path, "cluster", None).expect_err("there is no proof");
+            assert_eq!(error.kind(), Kind::Refused);
+            error
+        };
+
+        assert_matches!(refusal(), Error::MissingCertificates { .. });
+
+        std::fs::write(&path, "\n{}\n").expect("written");
+        assert_matches!(
+            refusal(),
+            Error::InvalidCertificate { line: 2, ref fault, .. } if matches!(**fault, LineFault::Unproved(_))
+        );
     }
 }

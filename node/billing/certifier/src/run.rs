@@ -4,11 +4,10 @@ use std::io::Write as _;
 use std::ops::Range;
 use std::path::Path;
 
-use causes::Failure;
-use formatting::thousands;
 use session::Session;
 use study::Certification;
 
+use crate::Error;
 use crate::comparison::{self, Compared};
 use crate::group;
 use crate::results::CERTIFICATES;
@@ -16,23 +15,26 @@ use crate::results::CERTIFICATES;
 /// Books and compares every quarter-hour, and then enters the manifest's digest, which it returns. The proofs
 /// are collected in `partial`.
 pub async fn certify(
-    client: &Session,
+    session: &Session,
     plan: &Certification<'_>,
     (epochs, time): (Range<u64>, &str),
     out: &Path,
     partial: &Path,
-) -> Result<(Compared, String), Failure> {
-    let failed = |error: std::io::Error| Failure::usage(format!("{}: {error}", partial.display()));
+) -> Result<(Compared, String), Error> {
+    let failed = |error| Error::Unwritable {
+        path: partial.to_owned(),
+        error,
+    };
     let mut certificates = std::io::BufWriter::new(std::fs::File::create(partial).map_err(failed)?);
     let mut compared = Compared::default();
-    let progress = client.reporter().progress(
+    let progress = session.reporter().progress(
         "quarter-hours",
         (epochs.end - epochs.start) * plan.groups().len() as u64,
     );
     for group in plan.groups() {
         for epoch in epochs.clone() {
-            group::book(client, group, epoch).await?;
-            for line in compared.add(client, group, epoch).await? {
+            group::book(session, group, epoch).await?;
+            for line in compared.add(session, group, epoch).await? {
                 writeln!(certificates, "{line}").map_err(failed)?;
             }
             progress.add(1);
@@ -40,18 +42,18 @@ pub async fn certify(
     }
     progress.finish();
     if compared.different > 0 {
-        return Err(Failure::refused(format!(
-            "{time}: {} of {} quantities differ from the study's, so the results are not certified:\n  {}",
-            compared.different,
-            thousands(compared.count.into()),
-            compared.differences.join("\n  ")
-        )));
+        return Err(Error::Differences {
+            period: time.to_owned(),
+            different: compared.different,
+            compared: compared.count,
+            examples: compared.differences,
+        });
     }
     let entry = plan.write(out, &compared.cluster.unwrap_or_default().to_string())?;
-    group::enter(client, &entry).await?;
+    group::enter(session, &entry).await?;
     let (asset, epoch) = entry.seal();
     let digest = entry.digest();
-    let (line, _) = comparison::proof(client, &asset, epoch).await?;
+    let (line, _) = comparison::proof(session, &asset, epoch).await?;
     writeln!(certificates, "{line}").map_err(failed)?;
     certificates.flush().map_err(failed)?;
     std::fs::rename(partial, out.join(CERTIFICATES)).map_err(failed)?;

@@ -32,7 +32,7 @@ use std::path::{Path, PathBuf};
 use output::manifest::{self, Manifest};
 
 pub use assessment::{Assessment, Indicators};
-pub use certify::{Certification, Comparison, Group, ManifestEntry, SealFigures, Seals};
+pub use certify::{Certification, Comparison, Group, ManifestEntry, Record, SealFigures, Seals};
 pub use input::community::terms::{Member, Ppa};
 pub use input::community::{Community, Delivery};
 pub use input::error::CommunityError;

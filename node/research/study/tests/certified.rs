@@ -130,9 +130,12 @@ pub fn certify(
         plan.adapt_to_ages(index, &ages).expect("adapted");
         let (group, mut ledger) = (&plan.groups()[index], new_ledger());
         (0..3).for_each(|number| ledger.act(&format!("contract other{number} x->y 5")));
-        group.assets().iter().for_each(|asset| ledger.asset(asset));
+        group
+            .assets()
+            .iter()
+            .for_each(|asset| ledger.asset(&asset.params));
         for contract in group.agreements().iter().chain(&group.shared_contracts()) {
-            ledger.contract(contract);
+            ledger.contract(&contract.params);
         }
         for epoch in epochs.clone() {
             group
@@ -152,8 +155,9 @@ pub fn certify(
         }
     }
     let (entry, mut ledger) = (plan.write(out, "cluster").expect("written"), new_ledger());
-    let ([asset, total], (id, epoch)) = (entry.bookings(), entry.seal());
-    ledger.asset(&asset);
+    let (asset, total) = entry.bookings();
+    let (id, epoch) = entry.seal();
+    ledger.asset(&asset.params);
     ledger.seal(&[total], epoch, &id);
     kept.entry(epoch)
         .or_default()

@@ -70,20 +70,20 @@ impl Certify {
         let mut credentials = self.credentials.clone();
         credentials.needs(Role::Operator, scope.as_deref());
 
-        let (client, in_force) = connect(cluster, &credentials, connector).await?;
+        let (session, in_force) = connect(cluster, &credentials, connector).await?;
         if in_force == RULES {
             plan = Certification::new(study, epochs.clone(), RULES)?;
         }
         for index in 0..plan.groups().len() {
-            let ages = group::open(&client, &plan.groups()[index]).await?;
+            let ages = group::open(&session, &plan.groups()[index]).await?;
             if plan.adapt_to_ages(index, &ages)? {
-                group::open(&client, &plan.groups()[index]).await?;
+                group::open(&session, &plan.groups()[index]).await?;
             }
         }
         // The certificates of an earlier run stay until the new ones are complete.
         let partial = out.join(CERTIFICATES).with_extension("partial");
         let time = describe_period(study, &epochs);
-        let certified = certify(&client, &plan, (epochs, &time), out, &partial).await;
+        let certified = certify(&session, &plan, (epochs, &time), out, &partial).await;
         let (compared, digest) = certified.inspect_err(|_| drop(std::fs::remove_file(&partial)))?;
 
         let firm_notes = plan.firm_agreement_notes();
@@ -142,8 +142,8 @@ async fn connect(
     } else {
         client::addresses(&[], Some(file), connector)
     };
-    let client = meter_client::connect(nodes?, credentials).await?;
-    let status = client.fetch(0, &cluster::Status::new()).await?;
+    let session = meter_client::connect(nodes?, credentials).await?;
+    let status = session.fetch(0, &cluster::Status::new()).await?;
     let in_force = status.rules_in_force();
     if in_force < RULES {
         return Err(Failure::refused(format!(
@@ -151,7 +151,7 @@ async fn connect(
             rules::hint(&status.rules).printed()
         )));
     }
-    Ok((client, in_force))
+    Ok((session, in_force))
 }
 
 /// The command that verifies the results. It names this cluster's genesis file if `data` has it, here or

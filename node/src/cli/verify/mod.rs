@@ -5,6 +5,7 @@
 //! verdict. The crate `certifier` checks the folder of a study.
 
 mod bill_verdicts;
+mod study_verdicts;
 mod wording;
 
 use std::path::{Path, PathBuf};
@@ -148,10 +149,18 @@ impl Verify {
         self.refuse_since("a study's results")?;
         let sizes = self.limit.get().check_results(folder);
         sizes.map_err(|error| printable_failure(error.into()))?;
-        match results::check(folder, self.inputs.as_deref(), self.has_keys().then_some(trusted)) {
-            Ok(verdict) => self.print(Ok(verdict.words), &[("certified", verdict.is_certified)]),
-            Err(failure) => self.print(Err(failure), &[]),
+
+        let verdict = match results::check(folder, self.inputs.as_deref(), self.has_keys().then_some(trusted))
+        {
+            Ok(verdict) => verdict,
+            Err(error) => return self.print(Err(error.into()), &[]),
+        };
+        let words = study_verdicts::describe(&verdict, folder);
+        // With keys, a certificate is required; otherwise deleting it would let a changed study pass.
+        if self.has_keys() && !verdict.is_certified() {
+            return self.print(Err(Failure::refused(words)), &[]);
         }
+        self.print(Ok(words), &[("certified", verdict.is_certified())])
     }
 
     /// Reads all files. The limit applies to their sizes together.

@@ -5,7 +5,7 @@ use std::ops::Range;
 use serde_json::{Value, json};
 
 use super::firm_reason::FirmReason;
-use super::layout::{self, Layout, Seals};
+use super::layout::{self, Layout, Record, Seals};
 use super::ledger_setup::{self, LedgerSetup};
 use crate::digest::{self, Hasher};
 use crate::input::community::period::Period;
@@ -154,7 +154,8 @@ impl<'a> Group<'a> {
                 booked.add([drawn.to_le_bytes(), co2.to_le_bytes()].as_flattened());
             }
             let quantities = [booked.finish(), self.record.energy_sha256.clone()];
-            terms = json!([terms, layout.assets(), self.first, self.validity, quantities]);
+            let assets = Record::params_of(layout.assets());
+            terms = json!([terms, assets, self.first, self.validity, quantities]);
         }
         if self.shared_validity.iter().any(Option::is_some) {
             terms = json!([terms, self.shared_validity]);
@@ -182,16 +183,16 @@ impl<'a> Group<'a> {
         &self.record.id
     }
 
-    /// Returns the parameters of `asset.upsert`, each asset after its upstreams.
-    pub fn assets(&self) -> Vec<Value> {
+    /// Returns the assets, each after its upstreams.
+    pub fn assets(&self) -> Vec<Record> {
         self.layout.assets()
     }
 
-    /// Returns the parameters of `contract.add` for the agreements that the ledger computes. Their order
-    /// matters.
-    pub fn agreements(&self) -> Vec<Value> {
+    /// Returns the agreements that the ledger computes. Their order matters.
+    pub fn agreements(&self) -> Vec<Record> {
         let mut contracts = self.layout.agreement_contracts();
         for (contract, validity) in contracts.iter_mut().zip(&self.validity) {
+            let contract = &mut contract.params;
             match validity {
                 Some(epochs) if epochs.is_empty() => contract["energy"] = 0.into(),
                 Some(epochs) => set_validity(contract, epochs),
@@ -203,8 +204,8 @@ impl<'a> Group<'a> {
         contracts
     }
 
-    /// Returns the parameters of `contract.add` for sharing. Their order matters.
-    pub fn shared_contracts(&self) -> Vec<Value> {
+    /// Returns the contracts for sharing. Their order matters.
+    pub fn shared_contracts(&self) -> Vec<Record> {
         let mut contracts = Vec::new();
         for (mut contract, validity) in self
             .layout
@@ -214,7 +215,7 @@ impl<'a> Group<'a> {
         {
             match validity {
                 Some(epochs) if epochs.is_empty() => continue,
-                Some(epochs) => set_validity(&mut contract, epochs),
+                Some(epochs) => set_validity(&mut contract.params, epochs),
                 None => {}
             }
             contracts.push(contract);

@@ -87,10 +87,27 @@ pub(crate) fn agreement_name(index: usize) -> String {
     format!("agreement {}", index + 1)
 }
 
-/// Returns the parameters of `asset.upsert`.
-pub(super) fn asset(id: &str, from: Option<&str>, to: Option<&str>) -> Value {
+/// An asset or a standing contract that a cluster needs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Record {
+    /// Its id in the ledger.
+    pub id: String,
+    /// The parameters of `asset.upsert` or `contract.add`, including that id.
+    pub params: Value,
+}
+
+impl Record {
+    pub(crate) fn params_of(records: impl IntoIterator<Item = Record>) -> Vec<Value> {
+        records.into_iter().map(|record| record.params).collect()
+    }
+}
+
+pub(super) fn asset(id: &str, from: Option<&str>, to: Option<&str>) -> Record {
     let rule = json!({"from": from.unwrap_or(ROOT), "to": to.unwrap_or(ROOT)});
-    json!({"assetId": id, "type": "study", "balancerule": rule})
+    Record {
+        id: id.to_owned(),
+        params: json!({"assetId": id, "type": "study", "balancerule": rule}),
+    }
 }
 
 /// Returns the parameters of `balancing.setSettlement`.
@@ -231,7 +248,7 @@ impl Layout {
     }
 
     /// Returns the assets, each after its upstreams.
-    pub(super) fn assets(&self) -> Vec<Value> {
+    pub(super) fn assets(&self) -> Vec<Record> {
         let shape = &self.shape;
         let top = Some(&*self.id);
         let pool = self.own("pool");
@@ -281,8 +298,8 @@ impl Layout {
             .filter_map(|(part, exists)| exists.then_some(part))
     }
 
-    /// Returns the agreements that the ledger computes, as parameters of `contract.add`.
-    pub(super) fn agreement_contracts(&self) -> Vec<Value> {
+    /// Returns the agreements that the ledger computes.
+    pub(super) fn agreement_contracts(&self) -> Vec<Record> {
         let contract = |(index, (seller, terms)): (usize, (usize, &Contract))| {
             let (owner, id) = self.agreement(index, seller, 0);
             standing_contract([owner, self.of(terms.buyer, "drawn"), id], terms)
@@ -291,7 +308,7 @@ impl Layout {
         computed.enumerate().map(contract).collect()
     }
 
-    pub(super) fn shared_contracts(&self) -> Vec<Value> {
+    pub(super) fn shared_contracts(&self) -> Vec<Record> {
         let contract =
             |(number, terms): (usize, &Contract)| standing_contract(self.share(terms.buyer, number), terms);
         self.shared().map(contract).collect()
@@ -503,13 +520,13 @@ impl Layout {
     }
 }
 
-fn standing_contract([owner, partner, id]: [String; 3], terms: &Contract) -> Value {
-    let mut contract = json!({
+fn standing_contract([owner, partner, id]: [String; 3], terms: &Contract) -> Record {
+    let mut params = json!({
         "contractId": id, "assetId": owner, "partnerId": partner, "direction": "to", "delivery": terms.delivery,
         "energy": terms.energy, "priority": terms.priority, "price": terms.price.unwrap_or(0),
     });
     if let Some(share) = terms.share {
-        contract["share"] = json!(f64::from(share) / 1e6);
+        params["share"] = json!(f64::from(share) / 1e6);
     }
-    contract
+    Record { id, params }
 }

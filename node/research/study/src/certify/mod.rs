@@ -23,7 +23,7 @@ use crate::trade::observation::observe;
 use crate::{Account, CommunityError, Error, Study, digest};
 use firm_reason::FirmReason;
 pub use group::{Comparison, Group};
-pub use layout::{SealFigures, Seals};
+pub use layout::{Record, SealFigures, Seals};
 
 /// A certificate takes 1 to 2 kB.
 pub(crate) const MAX_SEALS: usize = 5_000_000;
@@ -247,11 +247,10 @@ impl ManifestEntry {
         (Certified::entry(&self.digest()), self.certified.epochs.start)
     }
 
-    /// Returns the parameters of `asset.upsert` and of `balancing.setSettlement` that make the asset due for
-    /// sealing.
-    pub fn bookings(&self) -> [Value; 2] {
+    /// Returns the asset, and the parameters of `balancing.setSettlement` that make it due for sealing.
+    pub fn bookings(&self) -> (Record, Value) {
         let (id, epoch) = self.seal();
-        [layout::asset(&id, None, None), layout::total(&id, epoch, 0, 0)]
+        (layout::asset(&id, None, None), layout::total(&id, epoch, 0, 0))
     }
 
     /// Writes the manifest, and has the report say that it is certified. Call this once the entry's seal is

@@ -18,7 +18,7 @@ use market::auction::Order;
 use serde_json::Value;
 
 use crate::certify::firm_reason::FirmReason;
-use crate::certify::layout::{self, Layout};
+use crate::certify::layout::{self, Layout, Record};
 use crate::input::community::Community;
 use crate::input::community::market::Bids;
 use crate::input::timeline::Timeline;
@@ -176,8 +176,8 @@ impl Replay {
         Ok(Self {
             in_study: Bills::new(&accounts, traded),
             without_market: inputs.market(&community.without_market())?,
-            assets: group.assets(),
-            contracts: agreements.chain(group.shared_contracts()).collect(),
+            assets: Record::params_of(group.assets()),
+            contracts: Record::params_of(agreements.chain(group.shared_contracts())),
             layout: group.layout,
             firm_reason: group.firm_reason,
             study,
