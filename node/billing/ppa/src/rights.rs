@@ -6,7 +6,7 @@ use gridseal_client::Client;
 use ledger::{AssetId, Role, Scope};
 use protocol::input::{Json, parse};
 use protocol::request::access;
-use protocol::response::node::access::{ListedGrant, Rights};
+use protocol::response::node::access::ListedGrant;
 
 /// The assets that a key operates, and those that it reads.
 #[derive(Default)]
