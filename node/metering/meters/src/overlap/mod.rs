@@ -4,6 +4,7 @@
 //! The labels of one file add up. Labels of different sources describe the same energy if their direction is
 //! the same, unless they name different registers of one kind, such as `HT` and `NT`.
 
+mod across_labels;
 mod channel;
 mod label;
 pub mod precedence;
@@ -53,6 +54,25 @@ impl Amount<'_> {
     pub fn has_label_of(&self, other: &Amount) -> bool {
         self.channel.label == other.channel.label
     }
+
+    /// The one of these amounts that has the same label.
+    fn namesake_in<'a>(&self, amounts: &[Amount<'a>]) -> Option<Amount<'a>> {
+        amounts.iter().copied().find(|other| other.has_label_of(self))
+    }
+
+    /// How this new amount relates to the known one under its own label.
+    fn verdict_by_label(&self, known: &[Amount]) -> Verdict {
+        let Some(earlier) = self.namesake_in(known) else {
+            return Verdict::New;
+        };
+
+        let tolerance_wh = u64::from(self.channel.is_rounded);
+        if earlier.drawn.abs_diff(self.drawn) <= tolerance_wh {
+            Verdict::Known
+        } else {
+            Verdict::Correction
+        }
+    }
 }
 
 /// How a new amount relates to the known ones.
@@ -89,105 +109,16 @@ pub struct Comparison {
 /// Compares what a new source has for one meter and quarter-hour with what is known. Rounded amounts may be
 /// off by 1 Wh each.
 pub fn compare(known: &[Amount], new: &[Amount]) -> Comparison {
-    let verdict = |amount: &Amount| match known.iter().find(|known| known.has_label_of(amount)) {
-        None => Verdict::New,
-        Some(known) if known.drawn.abs_diff(amount.drawn) <= u64::from(amount.channel.is_rounded) => {
-            Verdict::Known
-        }
-        Some(_) => Verdict::Correction,
-    };
     let mut comparison = Comparison {
-        verdicts: new.iter().map(verdict).collect(),
+        verdicts: new.iter().map(|amount| amount.verdict_by_label(known)).collect(),
         fates: Vec::new(),
     };
-    if known
-        .iter()
-        .any(|known| !new.iter().any(|new| new.has_label_of(known)))
-    {
+
+    let has_other_labels = known.iter().any(|amount| amount.namesake_in(new).is_none());
+    if has_other_labels {
         for flow in [Flow::Drawn, Flow::FedIn] {
-            compare_across_labels(known, new, flow, &mut comparison);
+            across_labels::compare(known, new, flow, &mut comparison);
         }
     }
     comparison
-}
-
-fn compare_across_labels(known: &[Amount], new: &[Amount], flow: Flow, comparison: &mut Comparison) {
-    let is_own = |amount: &Amount| amount.flow() == Some(flow) && !amount.channel.is_separate;
-    let own: Vec<&Amount> = new.iter().filter(|amount| is_own(amount)).collect();
-    let Some(first) = own.first() else { return };
-    let total: i64 = own.iter().map(|amount| amount.drawn).sum();
-    // A label of the same file without a value here is a gap, which changes nothing.
-    let is_other = |amount: &Amount| {
-        let channel = amount.channel;
-        !channel.is_separate
-            && !new
-                .iter()
-                .any(|new| new.channel.siblings.contains(&channel.label))
-            && !own
-                .iter()
-                .all(|own| own.channel.meaning.is_disjoint(channel.meaning))
-    };
-    let is_net = own.len() == 1 && first.channel.is_net;
-    let is_rival = |amount: &Amount| match amount.flow() {
-        Some(other) if other == flow => true,
-        Some(_) => is_net && amount.drawn != 0 && first.channel.meaning.flow.is_none(),
-        None => total == 0,
-    };
-    let others = || (0..known.len()).filter(|place| is_other(&known[*place]));
-    let rivals: Vec<usize> = others().filter(|place| is_rival(&known[*place])).collect();
-    if rivals.is_empty() {
-        return;
-    }
-    let sum = |places: &[usize]| places.iter().map(|place| known[*place].drawn).sum::<i64>();
-    let booked = |amount: &Amount| {
-        known
-            .iter()
-            .find(|known| known.has_label_of(amount))
-            .map_or(0, |known| known.drawn)
-    };
-    let already: i64 = own.iter().map(|amount| booked(amount)).sum();
-    let nonzero = rivals.iter().filter(|place| known[**place].drawn != 0).count();
-    let tolerance = if own.iter().any(|amount| amount.channel.is_rounded) {
-        own.iter()
-            .filter(|amount| amount.drawn != 0)
-            .count()
-            .max(nonzero)
-            .max(1) as u64
-    } else {
-        0
-    };
-    let agree = |one: i64, other: i64| one.abs_diff(other) <= tolerance;
-
-    let is_known = agree(total, already + sum(&rivals))
-        || is_net && agree(total, already + sum(&others().collect::<Vec<_>>()));
-    let (verdict, fate) = if is_known {
-        (Some(Verdict::Known), Fate::Confirmed)
-    } else if already != 0 && own.iter().all(|amount| amount.drawn == 0 || booked(amount) != 0) {
-        // Both were there side by side. That is a duplicate if they are equal, and otherwise presumably
-        // intended.
-        let is_copy = |place: &usize| known[*place].drawn == 0 || agree(known[*place].drawn, already);
-        if nonzero > 0 && (agree(sum(&rivals), already) || rivals.iter().all(is_copy)) {
-            (Some(Verdict::Correction), Fate::Replaced)
-        } else {
-            (None, Fate::Kept)
-        }
-    } else if own.len() == 1 && first.channel.is_partial && total.abs() < sum(&rivals).abs() {
-        // One register can't correct the total that contains it.
-        (
-            Some(Verdict::Known),
-            if total == 0 { Fate::Confirmed } else { Fate::Kept },
-        )
-    } else {
-        (Some(Verdict::Correction), Fate::Replaced)
-    };
-    for (own, _) in comparison
-        .verdicts
-        .iter_mut()
-        .zip(new)
-        .filter(|(_, amount)| is_own(amount))
-    {
-        *own = verdict.unwrap_or(*own);
-    }
-    let affected = rivals.into_iter().filter(|place| known[*place].drawn != 0);
-    comparison.fates.extend(affected.map(|place| (place, fate)));
 }
