@@ -2,6 +2,8 @@
 //! the same functions.
 
 pub mod access;
+#[cfg(test)]
+mod access_tests;
 pub mod asset;
 pub mod audit;
 pub mod cluster;

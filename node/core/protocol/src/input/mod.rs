@@ -6,6 +6,7 @@
 mod body;
 pub mod epochs;
 mod error;
+pub(crate) mod field;
 pub mod ids;
 pub mod json;
 mod media;

@@ -5,7 +5,7 @@
 /// The doc comment is also the action's summary in the OpenAPI document. The brackets hold its
 /// [`Access`](crate::spec::Access) and optionally its [`Body`](crate::spec::Body). A parameter is either
 /// `("name", SCHEMA in Unit, "description")`, where the unit is optional, or the name of a constant made by
-/// `shared!`.
+/// `shared!`. The request's constant `FIELDS` has the [readers](crate::input::field) of its parameters.
 macro_rules! request {
     (
         $(#[doc = $about:literal])+
@@ -52,6 +52,22 @@ macro_rules! request {
                 }
             )+)?
         }
+
+        // The block keeps the structs of different requests apart.
+        #[allow(dead_code, reason = "not every action is read through its fields")]
+        const _: () = {
+            pub(crate) struct Fields {
+                $($(pub(crate) $required: $crate::input::field::Required,)+)?
+                $($(pub(crate) $optional: $crate::input::field::Optional,)+)?
+            }
+
+            impl $request {
+                pub(crate) const FIELDS: Fields = Fields {
+                    $($($required: $crate::input::field::Required { name: param!($required_param).name },)+)?
+                    $($($optional: $crate::input::field::Optional { name: param!($optional_param).name },)+)?
+                };
+            }
+        };
 
         impl serde::Serialize for $request {
             fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
