@@ -1,0 +1,387 @@
+//! The state machine without Raft: the tests apply entries and install snapshots themselves.
+
+use config::Archiving;
+use ed25519_dalek::Signer as _;
+use ledger::base::canonical::Canonical as _;
+use ledger::checkpoint::{Anchor, Certificate};
+use ledger::log::block::{Attestation, Header};
+use ledger::{Action, Genesis, PublicKey, Timestamp};
+use phrases::{Says as _, phrase};
+use raft::FileDisk;
+
+use super::*;
+use crate::checkpoint::verifier::Local;
+use crate::gateway::sign_envelope;
+use crate::keys::last_signed::{LastSigned, Signed};
+
+/// Creates an empty state machine and the receiver of its events.
+fn machine(cluster: Digest) -> (Machine, mpsc::UnboundedReceiver<ApplyEvent>) {
+    machine_on(Arc::new(FileDisk::new("/dev/null")), cluster)
+}
+
+/// Like [`machine`], with the disk that records the last signed block.
+fn machine_on(disk: Arc<FileDisk>, cluster: Digest) -> (Machine, mpsc::UnboundedReceiver<ApplyEvent>) {
+    let alarms = Alarms::default();
+    let ledger = Arc::new(RwLock::new(Ledger::new()));
+    let view = ReadView::new(Arc::clone(&ledger));
+    let backlog = Backlog::new(8 << 20);
+    let (actors, feed) = mpsc::unbounded_channel();
+    // Nothing is archived here, so no file is ever touched.
+    let archive = Archive::new(
+        view.clone(),
+        Attachments::new(Arc::new(FileDisk::new("/dev/null"))),
+        Archiving::default(),
+        cluster,
+        actors.downgrade(),
+        Arc::clone(&backlog),
+        Arc::default(),
+    );
+    let local = Arc::new(Local {
+        node: 1,
+        anchor: Anchor::new(genesis(), Default::default()),
+        ledger: Arc::clone(&ledger),
+        kept_log: None,
+        checkpoints: Arc::default(),
+        replica: Default::default(),
+    });
+    let machine = Machine {
+        certifier: Arc::new(Certifier::new(Arc::clone(&local), archive.attachments().clone())),
+        verifier: Arc::new(Verifier::new(local, BTreeSet::new(), None, disk, alarms.clone())),
+        forger: None,
+        ledger,
+        view,
+        status_cell: StatusCell::new(),
+        events: Events::default(),
+        seal_observer: SealObserver::default(),
+        waiters: Waiters::new(9),
+        rates: Arc::default(),
+        actors,
+        backlog,
+        alarms,
+        archive: Arc::new(archive),
+        kept_log: None,
+        decoded: VecDeque::new(),
+        checked_epochs: None,
+        sealing_work: 0,
+        cluster,
+        foreign: watch::Sender::new(None),
+        contradicted: BTreeMap::new(),
+        peer_keys: PeerKeys::default(),
+        falsify: None,
+    };
+    (machine, feed)
+}
+
+fn key(n: u8) -> SigningKey {
+    SigningKey::from_bytes(&[n; 32])
+}
+
+fn public(n: u8) -> PublicKey {
+    PublicKey(key(n).verifying_key().to_bytes())
+}
+
+/// A genesis of three nodes with the keys 1 to 3. Key 3 has every role.
+fn genesis() -> Genesis {
+    Genesis {
+        salt: [1; 32],
+        created: Timestamp::ZERO,
+        epoch_ms: 900_000,
+        nodes: (1..=3).map(|node| (u64::from(node), public(node))).collect(),
+        admins: vec![public(3)],
+        gateways: vec![public(3)],
+        development: true,
+    }
+}
+
+fn committed(index: u64, body: Body) -> Committed {
+    let at = Timestamp::new(1_000).expect("a moment");
+    Committed {
+        index,
+        term: 1,
+        leader: 1,
+        payload: Payload::App(Entry { at, body }.encode().into()),
+    }
+}
+
+fn position(index: u64) -> Position {
+    Position::seed(index, [(1, "n1:1".into())].into()).expect("a voter")
+}
+
+fn snapshot(machine: &mut Machine) -> Bytes {
+    let mut snapshot = Vec::new();
+    (machine.snapshot().encode)(&mut |piece| snapshot.extend_from_slice(&piece));
+    snapshot.into()
+}
+
+#[test]
+fn an_undecodable_entry_still_advances_the_applied_index() {
+    let cluster = genesis().cluster();
+    let (mut one, _feed) = machine(cluster);
+    let garbage = Committed {
+        payload: Payload::App(Bytes::from_static(b"no entry")),
+        ..committed(1, Body::Tick {})
+    };
+    one.apply(vec![committed(0, Body::Genesis { genesis: genesis() }), garbage]);
+    assert_eq!(one.ledger.read().applied(), Some(1));
+    let (mut other, _feed) = machine(cluster);
+    other
+        .restore_at(snapshot(&mut one), &position(1))
+        .expect("it covers both");
+}
+
+#[test]
+fn an_entry_of_an_unknown_version_stops_the_node() {
+    let (mut machine, _feed) = machine(genesis().cluster());
+    let newer = Committed {
+        payload: Payload::App(Bytes::from_static(&[31, 0, 0])),
+        ..committed(7, Body::Tick {})
+    };
+    let preparing = machine.prepare(&[newer]).expect("it has something to say");
+    let error = futures::executor::block_on(preparing).expect_err("it stops");
+    assert!(
+        error
+            .to_string()
+            .says_first(phrase!("entry 7 of the log has version 31")),
+        "{error}"
+    );
+}
+
+#[test]
+fn entries_wait_for_actors_that_have_fallen_behind() {
+    let (mut machine, _feed) = machine(genesis().cluster());
+    assert!(machine.room().is_none());
+    machine.backlog.add(1 << 40);
+    assert!(machine.room().is_some());
+}
+
+/// Books something in an epoch and seals it. Returns the header of the block.
+fn seal(machine: &mut Machine, index: u64, epoch: u64) -> Header {
+    let epoch = ledger::Epoch::new(epoch).expect("an epoch");
+    let settle = Action::Settle {
+        settlements: vec![ledger::Settlement {
+            meter: "roof".try_into().expect("a name"),
+            epoch,
+            consumption: ledger::Wh::ZERO,
+            label: "virtual_1".try_into().expect("a label"),
+            co2eq: ledger::GramsCo2::ZERO,
+            autoseal: None,
+        }],
+    };
+    let at = Timestamp::new(2_000).expect("a moment");
+    let actions = [settle, Action::SealEpoch { epoch, under: None }];
+    let envelopes = (10 * u8::try_from(index).expect("small")..)
+        .zip(actions)
+        .map(|(nonce, action)| sign_envelope(&key(3), machine.cluster, [nonce; 16], at, action))
+        .collect();
+    machine.apply(vec![committed(index, Body::Envelopes { envelopes })]);
+    machine.ledger.read().head().expect("a block").header.clone()
+}
+
+/// Applies the genesis, and then one entry for each item: a seal of that epoch, or a tick. Returns the
+/// snapshot.
+fn apply_history(machine: &mut Machine, epochs: &[Option<u64>]) -> Bytes {
+    machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
+    for (index, epoch) in (1..).zip(epochs) {
+        if let Some(epoch) = epoch {
+            seal(machine, index, *epoch);
+        } else {
+            machine.apply(vec![committed(index, Body::Tick {})]);
+        }
+    }
+    snapshot(machine)
+}
+
+#[tokio::test]
+async fn a_snapshot_without_the_last_signed_block_is_refused_and_alarms_if_it_is_certified() {
+    let (cluster, dir) = (genesis().cluster(), tempfile::tempdir().expect("a directory"));
+    let disk = Arc::new(FileDisk::new(dir.path()));
+    let (mut own, _feed) = machine(cluster);
+    apply_history(&mut own, &[]);
+    let header = seal(&mut own, 1, 1).digest();
+    let mut record = LastSigned::open(Arc::<FileDisk>::clone(&disk))
+        .await
+        .expect("a fresh record");
+    record
+        .put(Signed {
+            index: 1,
+            header,
+            first: 1,
+        })
+        .await
+        .expect("a write");
+    // A longer history, one that ends before the block, one with another block there, and one with none.
+    for (epochs, is_refused) in [
+        (&[Some(1), Some(2)][..], false),
+        (&[], false),
+        (&[Some(2)], true),
+        (&[None, Some(1)], true),
+    ] {
+        let mut offered =
+            Snapshot::decode(&apply_history(&mut machine(cluster).0, epochs)).expect("a snapshot");
+        for is_certified in [false, true] {
+            offered.certificate =
+                is_certified.then(|| Certificate::new(Digest::ZERO, BTreeMap::new(), Vec::new()));
+            // As after a restart, only the disk knows the block.
+            let (restarted, _feed) = machine_on(Arc::clone(&disk), cluster);
+            let verdict = restarted.verifier.check_history(&offered, 2).await;
+            assert_eq!(verdict.is_err(), is_refused, "{epochs:?}: {verdict:?}");
+            assert_eq!(
+                restarted.alarms.raised(),
+                is_refused && is_certified,
+                "{epochs:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn installing_a_snapshot_without_the_newest_block_raises_the_alarm() {
+    let cluster = genesis().cluster();
+    for (epochs, alarmed) in [([Some(1), Some(2)], false), ([None, Some(1)], true)] {
+        let (mut own, _feed) = machine(cluster);
+        apply_history(&mut own, &[Some(1)]);
+        let other = apply_history(&mut machine(cluster).0, &epochs);
+        own.restore_at(other, &position(2)).expect("a valid snapshot");
+        assert_eq!(own.alarms.raised(), alarmed, "{epochs:?}");
+    }
+}
+
+/// Applies a checkpoint's entry, as Raft does.
+fn apply_checkpoint(machine: &mut Machine, index: u64) {
+    machine.apply(vec![committed(index, Body::Checkpoint {})]);
+    machine.checkpoint(position(index));
+}
+
+/// Applies the genesis, and an entry in which all nodes announce these rules and the admin adopts them.
+fn adopt(machine: &mut Machine, rules: u32) {
+    let at = Timestamp::new(2_000).expect("a moment");
+    let sign = |signer, nonce, action| sign_envelope(&key(signer), machine.cluster, [nonce; 16], at, action);
+    let announce = |signer: u8| {
+        let node = u64::from(signer);
+        sign(signer, 1, Action::KnowRules { node, rules })
+    };
+    let mut envelopes = Vec::from_iter((1..=3).map(announce));
+    envelopes.push(sign(3, 2, Action::AdoptRules { rules }));
+
+    machine.apply(vec![
+        committed(0, Body::Genesis { genesis: genesis() }),
+        committed(1, Body::Envelopes { envelopes }),
+    ]);
+    assert_eq!(machine.ledger.read().rules(), rules);
+}
+
+#[test]
+fn a_checkpoint_raises_the_alarm_only_under_rules_that_have_none() {
+    for rules in 1..=ledger::state::rules_version::NEWEST {
+        let (mut machine, _feed) = machine(genesis().cluster());
+        adopt(&mut machine, rules);
+        apply_checkpoint(&mut machine, 2);
+
+        assert_eq!(machine.alarms.raised(), rules < 4, "rules {rules}");
+    }
+}
+
+#[test]
+fn a_snapshot_that_hides_the_adoption_raises_the_alarm_at_the_next_checkpoint() {
+    let (mut forger, _feed) = machine(genesis().cluster());
+    adopt(&mut forger, 4);
+    ledger::checkpoint::forgery::earlier_rules(&mut forger.ledger.write());
+
+    let (mut deceived, _feed) = machine(genesis().cluster());
+    let restored = deceived.restore_at(snapshot(&mut forger), &position(1));
+    restored.expect("nothing shows the forgery yet");
+    deceived.apply(vec![committed(2, Body::Tick {})]);
+    assert!(!deceived.alarms.raised());
+
+    apply_checkpoint(&mut deceived, 3);
+    let indexes = Vec::from_iter(deceived.alarms.list().iter().map(|alarm| alarm.index));
+    assert_eq!(indexes, [3]);
+}
+
+/// The entry with a node's signature over a header.
+fn attested(index: u64, node: u8, header: &Header) -> Committed {
+    let signature = key(node).sign(header.signing_input(&public(node)).as_bytes());
+    let attestations = vec![Attestation {
+        node: u64::from(node),
+        index: header.index,
+        header: header.digest(),
+        signature: ledger::Signature(signature.to_bytes()),
+    }];
+    committed(index, Body::Attestations { attestations })
+}
+
+#[test]
+fn a_quorums_signatures_for_a_different_block_raise_the_alarm_even_in_separate_entries() {
+    let (mut machine, _feed) = machine(genesis().cluster());
+    machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
+    let mut other = seal(&mut machine, 1, 0);
+    other.state = Digest([7; 32]);
+    for (index, node, alarmed) in [(2, 1, false), (3, 2, true)] {
+        machine.apply(vec![attested(index, node, &other)]);
+        assert_eq!(machine.alarms.raised(), alarmed, "{:?}", machine.alarms.list());
+    }
+}
+
+#[test]
+fn seals_count_as_work_and_as_uncertified_until_a_quorum_signs() {
+    let (mut machine, _feed) = machine(genesis().cluster());
+    machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
+    let first = seal(&mut machine, 1, 1);
+    seal(&mut machine, 2, 2);
+    assert_eq!(
+        [(); 2].map(|()| machine.take_extra_work()),
+        [2 * (SEAL_BYTES + SEALED_EPOCH_BYTES), 0]
+    );
+    let waiting = |machine: &Machine| {
+        [1, 2, 3].map(|max| crate::runtime::status::has_uncertified(&machine.ledger.read(), max))
+    };
+    assert_eq!(waiting(&machine), [true, true, false]);
+    machine.apply(vec![attested(3, 1, &first), attested(4, 2, &first)]);
+    assert_eq!(waiting(&machine), [true, false, false]);
+}
+
+#[test]
+fn a_snapshot_waits_until_the_newest_block_is_certified() {
+    let (mut machine, _feed) = machine(genesis().cluster());
+    machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
+    assert!(machine.is_settled(), "there is none");
+    for first in [1, 4] {
+        let header = seal(&mut machine, first, first);
+        assert!(!machine.is_settled());
+        for node in 1..=2 {
+            machine.apply(vec![attested(first + u64::from(node), node, &header)]);
+        }
+        assert!(machine.is_settled());
+    }
+}
+
+#[test]
+fn restoring_a_snapshot_completes_the_waiting_requests_that_it_covers() {
+    let at = Timestamp::new(1_000).expect("a moment");
+    let cluster = genesis().cluster();
+    let ask = |nonce: u8| {
+        let epoch = ledger::Epoch::new(0).expect("an epoch");
+        let action = Action::SealEpoch { epoch, under: None };
+        sign_envelope(&key(3), cluster, [nonce; 16], at, action)
+    };
+    let (mut ahead, _feed) = machine(cluster);
+    let envelopes = vec![ask(1)];
+    ahead.apply(vec![
+        committed(0, Body::Genesis { genesis: genesis() }),
+        committed(1, Body::Envelopes { envelopes }),
+    ]);
+
+    let (mut behind, _feed) = machine(cluster);
+    let wait = |envelope: ledger::Envelope| {
+        let bytes = Bytes::from(envelope.to_bytes());
+        behind.waiters.register(&envelope, bytes)
+    };
+    let (mut done, mut open) = (wait(ask(1)), wait(ask(2)));
+    behind
+        .restore_at(snapshot(&mut ahead), &position(1))
+        .expect("a snapshot of this cluster");
+    let receipt = done.receipt.try_recv().expect("it is in the snapshot");
+    assert!(receipt.duplicate, "{receipt:?}");
+    assert!(open.receipt.try_recv().is_err(), "nobody has seen that one");
+    assert_eq!(behind.waiters.pending(), [ask(2).id()]);
+}
