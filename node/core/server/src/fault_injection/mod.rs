@@ -1,6 +1,6 @@
 //! Deliberate faults. [`byzantine`] makes a node compute or sign wrong results, and `forger` makes it send
-//! forged data to its peers. The other modules inject faults into a development cluster started by
-//! `gridseal up`.
+//! forged data to its peers; `machine` puts both into the state machine. The other modules inject faults into
+//! a development cluster started by `gridseal up`.
 //!
 //! `up` is the nodes' parent process. It starts and stops them, and sends network and disk faults over each
 //! node's standard input, which is a socket. A node forwards requests from its page or the command line over
@@ -13,6 +13,7 @@ mod disk;
 pub(crate) mod forger;
 mod live;
 pub(crate) mod lost_response;
+pub(crate) mod machine;
 mod network;
 mod parent_channel;
 pub mod wire;

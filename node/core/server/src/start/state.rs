@@ -1,6 +1,5 @@
 //! The second phase of a start: builds the state machine and the state that it shares with the node's tasks.
 
-use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::sync::{Arc, OnceLock};
 
@@ -21,6 +20,7 @@ use crate::checkpoint::certifier::Certifier;
 use crate::checkpoint::verifier::{Local, Verifier};
 use crate::cluster::restored;
 use crate::fault_injection::forger;
+use crate::fault_injection::machine::{Falsifier, MachineFaults};
 use crate::keys::peer_keys::PeerKeys;
 use crate::limits::rate::RateLimiter;
 use crate::runtime::alarm::Alarms;
@@ -32,7 +32,7 @@ use crate::runtime::notices::Notices;
 use crate::runtime::read_view::ReadView;
 use crate::runtime::status::StatusCell;
 use crate::runtime::supervisor::Supervisor;
-use crate::state_machine::Machine;
+use crate::state_machine::{LogCheck, Machine, Publisher, Requests, Storage};
 
 /// The handles that the state machine, the gateway and the background tasks share.
 pub(super) struct SharedState {
@@ -135,6 +135,26 @@ impl SharedState {
         let listed_nodes = config.cluster.nodes.iter().map(|node| node.id).collect();
 
         Machine {
+            ledger: Arc::clone(&self.ledger),
+            view: self.view.clone(),
+            storage: Storage::new(Arc::clone(&self.archive), self.kept_log.clone(), checked_epochs),
+            requests: Requests {
+                waiters: Arc::clone(&self.waiters),
+                rates: Arc::clone(&self.rates),
+            },
+            publisher: Publisher {
+                status_cell: self.status_cell.clone(),
+                events: self.events.clone(),
+                seal_observer: setup.seal_observer.clone(),
+                peer_keys: PeerKeys::new(setup.tls.clone()),
+                actors: feed,
+                backlog: Arc::clone(&self.backlog),
+            },
+            log_check: LogCheck::new(
+                config.genesis.cluster(),
+                self.foreign.clone(),
+                self.alarms.clone(),
+            ),
             certifier: Arc::new(Certifier::new(
                 Arc::clone(&local),
                 self.archive.attachments().clone(),
@@ -146,28 +166,22 @@ impl SharedState {
                 Arc::clone(&setup.seams.disk),
                 self.alarms.clone(),
             )),
-            forger: forger::new(config.falsify, &config.node_key, self.archive.attachments()),
-            kept_log: self.kept_log.clone(),
-            view: self.view.clone(),
-            ledger: Arc::clone(&self.ledger),
-            status_cell: self.status_cell.clone(),
-            events: self.events.clone(),
-            seal_observer: setup.seal_observer.clone(),
-            archive: Arc::clone(&self.archive),
-            decoded: VecDeque::new(),
-            checked_epochs,
             sealing_work: 0,
-            waiters: Arc::clone(&self.waiters),
-            rates: Arc::clone(&self.rates),
-            actors: feed,
-            backlog: Arc::clone(&self.backlog),
-            alarms: self.alarms.clone(),
-            cluster: config.genesis.cluster(),
-            foreign: self.foreign.clone(),
-            contradicted: BTreeMap::new(),
-            peer_keys: PeerKeys::new(setup.tls.clone()),
-            falsify: config.falsify.zip(config.gateway_key.clone()),
+            faults: machine_faults(config, self.archive.attachments()),
         }
+    }
+}
+
+/// The faults that the node was told to inject, for demonstrations and tests.
+fn machine_faults(config: &NodeConfig, attachments: &Attachments) -> MachineFaults {
+    let falsifier = |(fault, gateway_key)| Falsifier {
+        fault,
+        gateway_key,
+        cluster: config.genesis.cluster(),
+    };
+    MachineFaults {
+        forger: forger::new(config.falsify, &config.node_key, attachments),
+        falsifier: config.falsify.zip(config.gateway_key.clone()).map(falsifier),
     }
 }
 

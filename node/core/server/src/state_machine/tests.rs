@@ -1,18 +1,37 @@
 //! The state machine without Raft: the tests apply entries and install snapshots themselves.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bytes::Bytes;
 use config::Archiving;
-use ed25519_dalek::Signer as _;
+use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::base::canonical::Canonical as _;
 use ledger::checkpoint::{Anchor, Certificate};
 use ledger::log::block::{Attestation, Header};
-use ledger::{Action, Genesis, PublicKey, Timestamp};
+use ledger::{Action, Body, Digest, Entry, Genesis, Ledger, PublicKey, Timestamp};
+use parking_lot::RwLock;
 use phrases::{Says as _, phrase};
-use raft::FileDisk;
+use raft::{Attachments, Committed, FileDisk, Payload, Position, StateMachine as _};
+use tokio::sync::{mpsc, watch};
 
-use super::*;
-use crate::checkpoint::verifier::Local;
+use super::work::{SEAL_BYTES, SEALED_EPOCH_BYTES};
+use super::{LogCheck, Machine, Publisher, Requests, Storage};
+use crate::archive::Archive;
+use crate::backend::waiters::Waiters;
+use crate::base::seal_events::SealObserver;
+use crate::checkpoint::certifier::Certifier;
+use crate::checkpoint::snapshot::Snapshot;
+use crate::checkpoint::verifier::{Local, Verifier};
+use crate::fault_injection::machine::MachineFaults;
 use crate::gateway::sign_envelope;
 use crate::keys::last_signed::{LastSigned, Signed};
+use crate::keys::peer_keys::PeerKeys;
+use crate::runtime::alarm::Alarms;
+use crate::runtime::events::Events;
+use crate::runtime::feed::{ApplyEvent, Backlog};
+use crate::runtime::read_view::ReadView;
+use crate::runtime::status::StatusCell;
 
 /// Creates an empty state machine and the receiver of its events.
 fn machine(cluster: Digest) -> (Machine, mpsc::UnboundedReceiver<ApplyEvent>) {
@@ -47,27 +66,24 @@ fn machine_on(disk: Arc<FileDisk>, cluster: Digest) -> (Machine, mpsc::Unbounded
     let machine = Machine {
         certifier: Arc::new(Certifier::new(Arc::clone(&local), archive.attachments().clone())),
         verifier: Arc::new(Verifier::new(local, BTreeSet::new(), None, disk, alarms.clone())),
-        forger: None,
         ledger,
         view,
-        status_cell: StatusCell::new(),
-        events: Events::default(),
-        seal_observer: SealObserver::default(),
-        waiters: Waiters::new(9),
-        rates: Arc::default(),
-        actors,
-        backlog,
-        alarms,
-        archive: Arc::new(archive),
-        kept_log: None,
-        decoded: VecDeque::new(),
-        checked_epochs: None,
+        storage: Storage::new(Arc::new(archive), None, None),
+        requests: Requests {
+            waiters: Waiters::new(9),
+            rates: Arc::default(),
+        },
+        publisher: Publisher {
+            status_cell: StatusCell::new(),
+            events: Events::default(),
+            seal_observer: SealObserver::default(),
+            peer_keys: PeerKeys::default(),
+            actors,
+            backlog,
+        },
+        log_check: LogCheck::new(cluster, watch::Sender::new(None), alarms),
         sealing_work: 0,
-        cluster,
-        foreign: watch::Sender::new(None),
-        contradicted: BTreeMap::new(),
-        peer_keys: PeerKeys::default(),
-        falsify: None,
+        faults: MachineFaults::default(),
     };
     (machine, feed)
 }
@@ -150,7 +166,7 @@ fn an_entry_of_an_unknown_version_stops_the_node() {
 fn entries_wait_for_actors_that_have_fallen_behind() {
     let (mut machine, _feed) = machine(genesis().cluster());
     assert!(machine.room().is_none());
-    machine.backlog.add(1 << 40);
+    machine.publisher.backlog.add(1 << 40);
     assert!(machine.room().is_some());
 }
 
@@ -171,7 +187,7 @@ fn seal(machine: &mut Machine, index: u64, epoch: u64) -> Header {
     let actions = [settle, Action::SealEpoch { epoch, under: None }];
     let envelopes = (10 * u8::try_from(index).expect("small")..)
         .zip(actions)
-        .map(|(nonce, action)| sign_envelope(&key(3), machine.cluster, [nonce; 16], at, action))
+        .map(|(nonce, action)| sign_envelope(&key(3), machine.log_check.cluster, [nonce; 16], at, action))
         .collect();
     machine.apply(vec![committed(index, Body::Envelopes { envelopes })]);
     machine.ledger.read().head().expect("a block").header.clone()
@@ -226,7 +242,7 @@ async fn a_snapshot_without_the_last_signed_block_is_refused_and_alarms_if_it_is
             let verdict = restarted.verifier.check_history(&offered, 2).await;
             assert_eq!(verdict.is_err(), is_refused, "{epochs:?}: {verdict:?}");
             assert_eq!(
-                restarted.alarms.raised(),
+                restarted.log_check.alarms.raised(),
                 is_refused && is_certified,
                 "{epochs:?}"
             );
@@ -242,7 +258,7 @@ fn installing_a_snapshot_without_the_newest_block_raises_the_alarm() {
         apply_history(&mut own, &[Some(1)]);
         let other = apply_history(&mut machine(cluster).0, &epochs);
         own.restore_at(other, &position(2)).expect("a valid snapshot");
-        assert_eq!(own.alarms.raised(), alarmed, "{epochs:?}");
+        assert_eq!(own.log_check.alarms.raised(), alarmed, "{epochs:?}");
     }
 }
 
@@ -255,7 +271,9 @@ fn apply_checkpoint(machine: &mut Machine, index: u64) {
 /// Applies the genesis, and an entry in which all nodes announce these rules and the admin adopts them.
 fn adopt(machine: &mut Machine, rules: u32) {
     let at = Timestamp::new(2_000).expect("a moment");
-    let sign = |signer, nonce, action| sign_envelope(&key(signer), machine.cluster, [nonce; 16], at, action);
+    let sign = |signer, nonce, action| {
+        sign_envelope(&key(signer), machine.log_check.cluster, [nonce; 16], at, action)
+    };
     let announce = |signer: u8| {
         let node = u64::from(signer);
         sign(signer, 1, Action::KnowRules { node, rules })
@@ -277,7 +295,7 @@ fn a_checkpoint_raises_the_alarm_only_under_rules_that_have_none() {
         adopt(&mut machine, rules);
         apply_checkpoint(&mut machine, 2);
 
-        assert_eq!(machine.alarms.raised(), rules < 4, "rules {rules}");
+        assert_eq!(machine.log_check.alarms.raised(), rules < 4, "rules {rules}");
     }
 }
 
@@ -291,10 +309,10 @@ fn a_snapshot_that_hides_the_adoption_raises_the_alarm_at_the_next_checkpoint() 
     let restored = deceived.restore_at(snapshot(&mut forger), &position(1));
     restored.expect("nothing shows the forgery yet");
     deceived.apply(vec![committed(2, Body::Tick {})]);
-    assert!(!deceived.alarms.raised());
+    assert!(!deceived.log_check.alarms.raised());
 
     apply_checkpoint(&mut deceived, 3);
-    let indexes = Vec::from_iter(deceived.alarms.list().iter().map(|alarm| alarm.index));
+    let indexes = Vec::from_iter(deceived.log_check.alarms.list().iter().map(|alarm| alarm.index));
     assert_eq!(indexes, [3]);
 }
 
@@ -318,7 +336,12 @@ fn a_quorums_signatures_for_a_different_block_raise_the_alarm_even_in_separate_e
     other.state = Digest([7; 32]);
     for (index, node, alarmed) in [(2, 1, false), (3, 2, true)] {
         machine.apply(vec![attested(index, node, &other)]);
-        assert_eq!(machine.alarms.raised(), alarmed, "{:?}", machine.alarms.list());
+        assert_eq!(
+            machine.log_check.alarms.raised(),
+            alarmed,
+            "{:?}",
+            machine.log_check.alarms.list()
+        );
     }
 }
 
@@ -374,7 +397,7 @@ fn restoring_a_snapshot_completes_the_waiting_requests_that_it_covers() {
     let (mut behind, _feed) = machine(cluster);
     let wait = |envelope: ledger::Envelope| {
         let bytes = Bytes::from(envelope.to_bytes());
-        behind.waiters.register(&envelope, bytes)
+        behind.requests.waiters.register(&envelope, bytes)
     };
     let (mut done, mut open) = (wait(ask(1)), wait(ask(2)));
     behind
@@ -383,5 +406,5 @@ fn restoring_a_snapshot_completes_the_waiting_requests_that_it_covers() {
     let receipt = done.receipt.try_recv().expect("it is in the snapshot");
     assert!(receipt.duplicate, "{receipt:?}");
     assert!(open.receipt.try_recv().is_err(), "nobody has seen that one");
-    assert_eq!(behind.waiters.pending(), [ask(2).id()]);
+    assert_eq!(behind.requests.waiters.pending(), [ask(2).id()]);
 }
