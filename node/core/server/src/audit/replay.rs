@@ -325,8 +325,9 @@ impl From<AuditError> for causes::Failure {
 mod tests {
     use ed25519_dalek::Signer as _;
     use futures::FutureExt as _;
+    use ledger::state::rules_version::NEWEST;
     use ledger::{Action, Body, Signature};
-    use loggen::cluster::{Cluster, attestation, genesis, node_key, public};
+    use loggen::cluster::{Cluster, attestation, node_key, public};
     use phrases::{Says as _, phrase};
 
     use super::*;
@@ -334,7 +335,7 @@ mod tests {
 
     /// Audits a log in which two voters have signed a run, with another root if `is_forged`.
     fn audit(is_forged: bool) -> Result<Report, AuditError> {
-        let mut cluster = Cluster::with_rules(3);
+        let mut cluster = Cluster::with_rules(NEWEST);
         cluster.now = example::EPOCHS.end * 900_000;
         let layout = example::apply(&cluster.ledger, &example::terms());
         for action in layout.into_iter().chain(example::sealed_values(example::EPOCHS)) {
@@ -388,7 +389,8 @@ mod tests {
             keep_seals: 0,
             keep_statements: 0,
         };
-        let mut replay = Replay::new(genesis(3), tempfile::tempfile()?, eager);
+        let genesis = cluster.ledger.genesis().expect("it has begun").clone();
+        let mut replay = Replay::new(genesis, tempfile::tempfile()?, eager);
         for (index, bytes) in cluster.log {
             replay.apply(index, Record::Entry(Payload::App(bytes.into())))?;
         }

@@ -72,6 +72,7 @@ impl Watch {
 
 #[cfg(test)]
 mod tests {
+    use ledger::state::rules_version::NEWEST;
     use loggen::cluster::Cluster;
 
     use super::*;
@@ -79,7 +80,7 @@ mod tests {
 
     #[test]
     fn an_epoch_waits_only_with_automatic_sealing_and_after_its_grace_period() {
-        let mut cluster = Cluster::with_rules(4);
+        let mut cluster = Cluster::with_rules(NEWEST);
         cluster.now = (example::EPOCHS.end + 3) * 900_000;
         assert_eq!(
             cluster

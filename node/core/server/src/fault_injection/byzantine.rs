@@ -261,7 +261,7 @@ mod tests {
         let ((key, _), genesis) = (testing::key(), testing::genesis());
         let at = Timestamp::new(1_000).expect("a moment");
         let (mut ledger, cluster) = (Ledger::new(), genesis.cluster());
-        let body = Body::Genesis { genesis };
+        let body = Body::founding(genesis);
         ledger.apply(0, &Entry { at, body });
         for (consumption, booked) in [(MAX_SETTLEMENT, true), (MAX_SETTLEMENT + 1, false)] {
             let settlement = Settlement {

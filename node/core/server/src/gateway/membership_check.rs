@@ -242,7 +242,7 @@ mod tests {
         };
         let mut envelopes: Vec<Envelope> = (0..).zip(actions).map(sign).collect();
         let last = envelopes.pop().expect("an action");
-        for (index, body) in (0..).zip([Body::Genesis { genesis }, Body::Envelopes { envelopes }]) {
+        for (index, body) in (0..).zip([Body::founding(genesis), Body::Envelopes { envelopes }]) {
             let answers = ledger.apply(index, &Entry { at, body }).answers;
             assert!(answers.iter().all(|answer| answer.outcome.refusal().is_none()));
         }

@@ -451,7 +451,7 @@ mod tests {
         let ((key, public), mut ledger) = (key(), Ledger::new());
         let at = Timestamp::new(1_000).expect("a moment");
         let mut apply = |index, body| ledger.apply(index, &Entry { at, body });
-        apply(0, Body::Genesis { genesis: genesis() });
+        apply(0, Body::founding(genesis()));
         let seal = |n| Action::SealEpoch {
             epoch: epoch(n),
             under: None,

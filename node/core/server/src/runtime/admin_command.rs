@@ -186,8 +186,10 @@ pub(crate) fn read_from(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ed25519_dalek::{Signer as _, SigningKey};
+
+    use super::*;
+    use crate::testing::Founders;
 
     fn key(n: u8) -> SigningKey {
         SigningKey::from_bytes(&[n; 32])
@@ -198,14 +200,14 @@ mod tests {
     }
 
     fn genesis(development: bool) -> Genesis {
+        let founders = Founders {
+            nodes: 2,
+            admin: 8,
+            gateway: 9,
+        };
         Genesis {
-            salt: [1; 32],
-            created: Timestamp::ZERO,
-            epoch_ms: 900_000,
-            nodes: vec![(2, public(&key(2)))],
-            admins: vec![public(&key(8))],
-            gateways: vec![public(&key(9))],
             development,
+            ..founders.genesis()
         }
     }
 

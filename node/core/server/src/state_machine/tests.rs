@@ -7,12 +7,13 @@ use bytes::Bytes;
 use config::Archiving;
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::base::canonical::Canonical as _;
-use ledger::checkpoint::{Anchor, Certificate};
+use ledger::checkpoint::{Anchor, Certificate, Context, DigestCache};
 use ledger::log::block::{Attestation, Header};
-use ledger::{Action, Body, Digest, Entry, Genesis, Ledger, PublicKey, Timestamp};
+use ledger::state::rules_version::NEWEST;
+use ledger::{Action, Body, Digest, Entry, Genesis, Ledger, PublicKey, Signature, Timestamp};
 use parking_lot::RwLock;
 use phrases::{Says as _, phrase};
-use raft::{Attachments, Committed, FileDisk, Payload, Position, StateMachine as _};
+use raft::{Attachments, Capture, Committed, FileDisk, Payload, Position, StateMachine as _};
 use tokio::sync::{mpsc, watch};
 
 use super::work::{SEAL_BYTES, SEALED_EPOCH_BYTES};
@@ -21,7 +22,7 @@ use crate::archive::Archive;
 use crate::backend::waiters::Waiters;
 use crate::base::seal_events::SealObserver;
 use crate::checkpoint::certifier::Certifier;
-use crate::checkpoint::snapshot::Snapshot;
+use crate::checkpoint::snapshot::{Snapshot, State};
 use crate::checkpoint::verifier::{Local, Verifier};
 use crate::fault_injection::machine::MachineFaults;
 use crate::gateway::sign_envelope;
@@ -32,14 +33,20 @@ use crate::runtime::events::Events;
 use crate::runtime::feed::{ApplyEvent, Backlog};
 use crate::runtime::read_view::ReadView;
 use crate::runtime::status::StatusCell;
+use crate::testing::Founders;
 
 /// Creates an empty state machine and the receiver of its events.
-fn machine(cluster: Digest) -> (Machine, mpsc::UnboundedReceiver<ApplyEvent>) {
-    machine_on(Arc::new(FileDisk::new("/dev/null")), cluster)
+fn machine() -> (Machine, mpsc::UnboundedReceiver<ApplyEvent>) {
+    machine_of(genesis())
 }
 
-/// Like [`machine`], with the disk that records the last signed block.
-fn machine_on(disk: Arc<FileDisk>, cluster: Digest) -> (Machine, mpsc::UnboundedReceiver<ApplyEvent>) {
+fn machine_of(genesis: Genesis) -> (Machine, mpsc::UnboundedReceiver<ApplyEvent>) {
+    machine_on(Arc::new(FileDisk::new("/dev/null")), genesis)
+}
+
+/// Like [`machine_of`], with the disk that records the last signed block.
+fn machine_on(disk: Arc<FileDisk>, genesis: Genesis) -> (Machine, mpsc::UnboundedReceiver<ApplyEvent>) {
+    let cluster = genesis.cluster();
     let alarms = Alarms::default();
     let ledger = Arc::new(RwLock::new(Ledger::new()));
     let view = ReadView::new(Arc::clone(&ledger));
@@ -57,7 +64,7 @@ fn machine_on(disk: Arc<FileDisk>, cluster: Digest) -> (Machine, mpsc::Unbounded
     );
     let local = Arc::new(Local {
         node: 1,
-        anchor: Anchor::new(genesis(), Default::default()),
+        anchor: Anchor::new(genesis, Default::default()),
         ledger: Arc::clone(&ledger),
         kept_log: None,
         checkpoints: Arc::default(),
@@ -98,15 +105,12 @@ fn public(n: u8) -> PublicKey {
 
 /// A genesis of three nodes with the keys 1 to 3. Key 3 has every role.
 fn genesis() -> Genesis {
-    Genesis {
-        salt: [1; 32],
-        created: Timestamp::ZERO,
-        epoch_ms: 900_000,
-        nodes: (1..=3).map(|node| (u64::from(node), public(node))).collect(),
-        admins: vec![public(3)],
-        gateways: vec![public(3)],
-        development: true,
-    }
+    let founders = Founders {
+        nodes: 3,
+        admin: 3,
+        gateway: 3,
+    };
+    founders.genesis()
 }
 
 fn committed(index: u64, body: Body) -> Committed {
@@ -123,31 +127,42 @@ fn position(index: u64) -> Position {
     Position::seed(index, [(1, "n1:1".into())].into()).expect("a voter")
 }
 
-fn snapshot(machine: &mut Machine) -> Bytes {
+fn encoded(capture: Capture) -> Bytes {
     let mut snapshot = Vec::new();
-    (machine.snapshot().encode)(&mut |piece| snapshot.extend_from_slice(&piece));
+    (capture.encode)(&mut |piece| snapshot.extend_from_slice(&piece));
     snapshot.into()
+}
+
+/// A snapshot at the last applied entry, which nodes 1 and 2 have certified.
+fn snapshot(machine: &Machine) -> Bytes {
+    let ledger = machine.ledger.read();
+    let position = position(ledger.applied().expect("an entry"));
+    let state = State::capture(&ledger, None).expect("nothing is archived");
+    let digest = state.digest(&mut DigestCache::default());
+
+    let message = Context::new(&ledger, position.digest()).message(digest);
+    let signatures = [1, 2].map(|node| (public(node), Signature::create(&key(node), &message.0)));
+    encoded(state.certified(Certificate::new(digest, signatures.into(), Vec::new())))
 }
 
 #[test]
 fn an_undecodable_entry_still_advances_the_applied_index() {
-    let cluster = genesis().cluster();
-    let (mut one, _feed) = machine(cluster);
+    let (mut one, _feed) = machine();
     let garbage = Committed {
         payload: Payload::App(Bytes::from_static(b"no entry")),
         ..committed(1, Body::Tick {})
     };
-    one.apply(vec![committed(0, Body::Genesis { genesis: genesis() }), garbage]);
+    one.apply(vec![committed(0, Body::founding(genesis())), garbage]);
     assert_eq!(one.ledger.read().applied(), Some(1));
-    let (mut other, _feed) = machine(cluster);
+    let (mut other, _feed) = machine();
     other
-        .restore_at(snapshot(&mut one), &position(1))
+        .restore_at(snapshot(&one), &position(1))
         .expect("it covers both");
 }
 
 #[test]
 fn an_entry_of_an_unknown_version_stops_the_node() {
-    let (mut machine, _feed) = machine(genesis().cluster());
+    let (mut machine, _feed) = machine();
     let newer = Committed {
         payload: Payload::App(Bytes::from_static(&[31, 0, 0])),
         ..committed(7, Body::Tick {})
@@ -164,7 +179,7 @@ fn an_entry_of_an_unknown_version_stops_the_node() {
 
 #[test]
 fn entries_wait_for_actors_that_have_fallen_behind() {
-    let (mut machine, _feed) = machine(genesis().cluster());
+    let (mut machine, _feed) = machine();
     assert!(machine.room().is_none());
     machine.publisher.backlog.add(1 << 40);
     assert!(machine.room().is_some());
@@ -196,7 +211,7 @@ fn seal(machine: &mut Machine, index: u64, epoch: u64) -> Header {
 /// Applies the genesis, and then one entry for each item: a seal of that epoch, or a tick. Returns the
 /// snapshot.
 fn apply_history(machine: &mut Machine, epochs: &[Option<u64>]) -> Bytes {
-    machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
+    machine.apply(vec![committed(0, Body::founding(genesis()))]);
     for (index, epoch) in (1..).zip(epochs) {
         if let Some(epoch) = epoch {
             seal(machine, index, *epoch);
@@ -209,9 +224,9 @@ fn apply_history(machine: &mut Machine, epochs: &[Option<u64>]) -> Bytes {
 
 #[tokio::test]
 async fn a_snapshot_without_the_last_signed_block_is_refused_and_alarms_if_it_is_certified() {
-    let (cluster, dir) = (genesis().cluster(), tempfile::tempdir().expect("a directory"));
+    let dir = tempfile::tempdir().expect("a directory");
     let disk = Arc::new(FileDisk::new(dir.path()));
-    let (mut own, _feed) = machine(cluster);
+    let (mut own, _feed) = machine();
     apply_history(&mut own, &[]);
     let header = seal(&mut own, 1, 1).digest();
     let mut record = LastSigned::open(Arc::<FileDisk>::clone(&disk))
@@ -232,13 +247,12 @@ async fn a_snapshot_without_the_last_signed_block_is_refused_and_alarms_if_it_is
         (&[Some(2)], true),
         (&[None, Some(1)], true),
     ] {
-        let mut offered =
-            Snapshot::decode(&apply_history(&mut machine(cluster).0, epochs)).expect("a snapshot");
+        let mut offered = Snapshot::decode(&apply_history(&mut machine().0, epochs)).expect("a snapshot");
         for is_certified in [false, true] {
             offered.certificate =
                 is_certified.then(|| Certificate::new(Digest::ZERO, BTreeMap::new(), Vec::new()));
             // As after a restart, only the disk knows the block.
-            let (restarted, _feed) = machine_on(Arc::clone(&disk), cluster);
+            let (restarted, _feed) = machine_on(Arc::clone(&disk), genesis());
             let verdict = restarted.verifier.check_history(&offered, 2).await;
             assert_eq!(verdict.is_err(), is_refused, "{epochs:?}: {verdict:?}");
             assert_eq!(
@@ -252,11 +266,10 @@ async fn a_snapshot_without_the_last_signed_block_is_refused_and_alarms_if_it_is
 
 #[test]
 fn installing_a_snapshot_without_the_newest_block_raises_the_alarm() {
-    let cluster = genesis().cluster();
     for (epochs, alarmed) in [([Some(1), Some(2)], false), ([None, Some(1)], true)] {
-        let (mut own, _feed) = machine(cluster);
+        let (mut own, _feed) = machine();
         apply_history(&mut own, &[Some(1)]);
-        let other = apply_history(&mut machine(cluster).0, &epochs);
+        let other = apply_history(&mut machine().0, &epochs);
         own.restore_at(other, &position(2)).expect("a valid snapshot");
         assert_eq!(own.log_check.alarms.raised(), alarmed, "{epochs:?}");
     }
@@ -268,8 +281,9 @@ fn apply_checkpoint(machine: &mut Machine, index: u64) {
     machine.checkpoint(position(index));
 }
 
-/// Applies the genesis, and an entry in which all nodes announce these rules and the admin adopts them.
-fn adopt(machine: &mut Machine, rules: u32) {
+/// Applies the genesis, and an entry in which all nodes announce the newest rules and the admin adopts them.
+fn adopt(machine: &mut Machine, genesis: Genesis) {
+    let rules = NEWEST;
     let at = Timestamp::new(2_000).expect("a moment");
     let sign = |signer, nonce, action| {
         sign_envelope(&key(signer), machine.log_check.cluster, [nonce; 16], at, action)
@@ -282,7 +296,7 @@ fn adopt(machine: &mut Machine, rules: u32) {
     envelopes.push(sign(3, 2, Action::AdoptRules { rules }));
 
     machine.apply(vec![
-        committed(0, Body::Genesis { genesis: genesis() }),
+        committed(0, Body::founding(genesis)),
         committed(1, Body::Envelopes { envelopes }),
     ]);
     assert_eq!(machine.ledger.read().rules(), rules);
@@ -290,10 +304,11 @@ fn adopt(machine: &mut Machine, rules: u32) {
 
 #[test]
 fn a_checkpoint_raises_the_alarm_only_under_rules_that_have_none() {
-    for rules in 1..=ledger::state::rules_version::NEWEST {
-        let (mut machine, _feed) = machine(genesis().cluster());
-        adopt(&mut machine, rules);
-        apply_checkpoint(&mut machine, 2);
+    for rules in 1..=NEWEST {
+        let genesis = genesis().with_rules(rules);
+        let (mut machine, _feed) = machine_of(genesis.clone());
+        machine.apply(vec![committed(0, Body::founding(genesis))]);
+        apply_checkpoint(&mut machine, 1);
 
         assert_eq!(machine.log_check.alarms.raised(), rules < 4, "rules {rules}");
     }
@@ -301,12 +316,14 @@ fn a_checkpoint_raises_the_alarm_only_under_rules_that_have_none() {
 
 #[test]
 fn a_snapshot_that_hides_the_adoption_raises_the_alarm_at_the_next_checkpoint() {
-    let (mut forger, _feed) = machine(genesis().cluster());
-    adopt(&mut forger, 4);
+    // Only a cluster that began without checkpoints takes a snapshot without a certificate.
+    let genesis = genesis().with_rules(3);
+    let (mut forger, _feed) = machine_of(genesis.clone());
+    adopt(&mut forger, genesis.clone());
     ledger::checkpoint::forgery::earlier_rules(&mut forger.ledger.write());
 
-    let (mut deceived, _feed) = machine(genesis().cluster());
-    let restored = deceived.restore_at(snapshot(&mut forger), &position(1));
+    let (mut deceived, _feed) = machine_of(genesis);
+    let restored = deceived.restore_at(encoded(forger.snapshot()), &position(1));
     restored.expect("nothing shows the forgery yet");
     deceived.apply(vec![committed(2, Body::Tick {})]);
     assert!(!deceived.log_check.alarms.raised());
@@ -323,15 +340,15 @@ fn attested(index: u64, node: u8, header: &Header) -> Committed {
         node: u64::from(node),
         index: header.index,
         header: header.digest(),
-        signature: ledger::Signature(signature.to_bytes()),
+        signature: Signature(signature.to_bytes()),
     }];
     committed(index, Body::Attestations { attestations })
 }
 
 #[test]
 fn a_quorums_signatures_for_a_different_block_raise_the_alarm_even_in_separate_entries() {
-    let (mut machine, _feed) = machine(genesis().cluster());
-    machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
+    let (mut machine, _feed) = machine();
+    machine.apply(vec![committed(0, Body::founding(genesis()))]);
     let mut other = seal(&mut machine, 1, 0);
     other.state = Digest([7; 32]);
     for (index, node, alarmed) in [(2, 1, false), (3, 2, true)] {
@@ -347,8 +364,8 @@ fn a_quorums_signatures_for_a_different_block_raise_the_alarm_even_in_separate_e
 
 #[test]
 fn seals_count_as_work_and_as_uncertified_until_a_quorum_signs() {
-    let (mut machine, _feed) = machine(genesis().cluster());
-    machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
+    let (mut machine, _feed) = machine();
+    machine.apply(vec![committed(0, Body::founding(genesis()))]);
     let first = seal(&mut machine, 1, 1);
     seal(&mut machine, 2, 2);
     assert_eq!(
@@ -365,8 +382,8 @@ fn seals_count_as_work_and_as_uncertified_until_a_quorum_signs() {
 
 #[test]
 fn a_snapshot_waits_until_the_newest_block_is_certified() {
-    let (mut machine, _feed) = machine(genesis().cluster());
-    machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
+    let (mut machine, _feed) = machine();
+    machine.apply(vec![committed(0, Body::founding(genesis()))]);
     assert!(machine.is_settled(), "there is none");
     for first in [1, 4] {
         let header = seal(&mut machine, first, first);
@@ -387,21 +404,21 @@ fn restoring_a_snapshot_completes_the_waiting_requests_that_it_covers() {
         let action = Action::SealEpoch { epoch, under: None };
         sign_envelope(&key(3), cluster, [nonce; 16], at, action)
     };
-    let (mut ahead, _feed) = machine(cluster);
+    let (mut ahead, _feed) = machine();
     let envelopes = vec![ask(1)];
     ahead.apply(vec![
-        committed(0, Body::Genesis { genesis: genesis() }),
+        committed(0, Body::founding(genesis())),
         committed(1, Body::Envelopes { envelopes }),
     ]);
 
-    let (mut behind, _feed) = machine(cluster);
+    let (mut behind, _feed) = machine();
     let wait = |envelope: ledger::Envelope| {
         let bytes = Bytes::from(envelope.to_bytes());
         behind.requests.waiters.register(&envelope, bytes)
     };
     let (mut done, mut open) = (wait(ask(1)), wait(ask(2)));
     behind
-        .restore_at(snapshot(&mut ahead), &position(1))
+        .restore_at(snapshot(&ahead), &position(1))
         .expect("a snapshot of this cluster");
     let receipt = done.receipt.try_recv().expect("it is in the snapshot");
     assert!(receipt.duplicate, "{receipt:?}");

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Body, Entry, Epoch, GramsCo2, Ledger, Settlement, Timestamp, Wh};
 use parking_lot::RwLock;
 use phrases::{Says as _, phrase};
@@ -75,7 +76,7 @@ async fn verification_resumes_after_the_balancing_actor_crashes() {
             let envelopes = vec![sign_envelope(&key, cluster, nonce, Timestamp::ZERO, action)];
             apply(index, Body::Envelopes { envelopes }).await;
         };
-        apply(1, Body::Genesis { genesis }).await;
+        apply(1, Body::founding(genesis)).await;
         for (round, of) in [(0, 1), (10, 2), (20, 0)] {
             let settlements = vec![settlement(of, 5)];
             act(round + 2, Action::Settle { settlements }).await;
@@ -204,7 +205,8 @@ async fn seal_large_epochs(rules: u32, actors: usize) {
 }
 
 async fn with_all_teams() {
-    for (rules, actors) in [(1, 1), (1, 3), (2, 2)] {
+    // The shadow ledger has separate code for the seals of rules 1.
+    for (rules, actors) in [(NEWEST, 1), (NEWEST, 3), (1, 2)] {
         let test = tokio::time::timeout(
             std::time::Duration::from_secs(120),
             seal_large_epochs(rules, actors),

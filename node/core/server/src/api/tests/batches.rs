@@ -195,7 +195,7 @@ fn contract(fields: Value) -> Value {
 
 #[test]
 fn assets_come_as_lines_with_metadata_dates_and_normalized_ids() {
-    let client = Client::newest();
+    let client = Client::new();
     let lines = concat!(
         r#"{"assetId": "pv ", "type": "meter", "balancerule": {"to": " old"}, "kwp": 9.5}"#,
         "\n",
@@ -259,12 +259,6 @@ fn a_refused_batch_of_assets_or_contracts_names_the_item_and_changes_nothing() {
             "[1]",
         ),
         (
-            json!({ "assetId": "c", "valid_from": 3 }),
-            409,
-            "rules_too_old",
-            "[1].valid_from",
-        ),
-        (
             json!({ "assetId": "c", "balancerul": {} }),
             422,
             "unknown_parameter",
@@ -288,12 +282,6 @@ fn a_refused_batch_of_assets_or_contracts_names_the_item_and_changes_nothing() {
             "[1].contractId",
         ),
         (json!({ "partnerId": "a" }), 409, "same_party", "[1].partnerId"),
-        (
-            json!({ "delivery": "shared" }),
-            409,
-            "rules_too_old",
-            "[1].delivery",
-        ),
         (json!({ "energy": -1 }), 422, "out_of_range", "[1].energy"),
         (json!({ "colour": 1 }), 422, "unknown_parameter", "[1].colour"),
     ] {
@@ -316,6 +304,25 @@ fn a_refused_batch_of_assets_or_contracts_names_the_item_and_changes_nothing() {
             "batch_too_large",
             None,
         );
+    }
+    assert_eq!(client.solo.ledger.read().bounds(), ledger::Ledger::new().bounds());
+}
+
+#[test]
+fn under_rules_1_a_batch_is_refused_for_the_item_that_needs_newer_ones() {
+    let client = Client::under(1);
+    let assets = json!([{ "assetId": "a" }, { "assetId": "c", "valid_from": 3 }]);
+    let contracts = json!([
+        contract(json!({ "contractId": "k" })),
+        contract(json!({ "delivery": "shared" }))
+    ]);
+    for (action, items, field) in [
+        ("asset.upsertMany", assets, "[1].valid_from"),
+        ("contract.addMany", contracts, "[1].delivery"),
+    ] {
+        let got = client.post(action, &items);
+        is_error(&got, 409, "rules_too_old", Some(field));
+        assert!(got.message().contains("[1]"), "{}", got.body);
     }
     assert_eq!(client.solo.ledger.read().bounds(), ledger::Ledger::new().bounds());
 }
@@ -387,7 +394,7 @@ fn both_parsers_agree_on_random_batches() {
         "autoseal",
         "other",
     ];
-    let (array, lines, general) = (Client::newest(), Client::newest(), Client::newest());
+    let (array, lines, general) = (Client::new(), Client::new(), Client::new());
     let mut state = ledger::Digest([1; 32]);
     let mut below = |bound: usize| {
         state = ledger::crypto::digest::digest("test", &state.0);
@@ -449,7 +456,7 @@ fn both_parsers_agree_on_random_batches() {
 #[test]
 fn ndjson_needs_exactly_one_settlement_on_each_line_that_is_not_blank() {
     let (client, row) = (
-        Client::newest(),
+        Client::new(),
         r#"{"meterId":"m","epoch":3,"label":"x","consumption":4}"#,
     );
     for (body, accepted) in [

@@ -1,5 +1,6 @@
 //! Epoch overviews: progress and energy flows.
 
+use ledger::state::rules_version::NEWEST;
 use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
@@ -71,7 +72,7 @@ fn the_history_of_an_asset_counts_each_inflow_and_outflow_once() {
 
 #[test]
 fn a_reversal_counts_as_a_flow_in_the_opposite_direction() {
-    let client = Client::newest();
+    let client = Client::new();
     for drawn in [800, 300] {
         let settle = json!({ "meterId": "m", "epoch": 1337, "drawn": drawn, "label": "x" });
         client.done("balancing.setSettlement", settle);
@@ -134,7 +135,7 @@ fn an_epoch_is_open_then_sealed_then_late_then_corrected() {
 
 #[test]
 fn a_brief_response_gives_each_seal_its_own_digest() {
-    let client = Client::newest();
+    let client = Client::new();
     for (meter, energy) in [("a", 5), ("b", 7), ("c", 9)] {
         client.settle(meter, 1, energy);
     }
@@ -165,7 +166,7 @@ fn seal_epochs(client: &Client, epochs: &[u64], key: &str) -> Value {
 
 #[test]
 fn many_epochs_are_sealed_once_however_a_retry_groups_them() {
-    let client = Client::newest();
+    let client = Client::new();
     for (meter, epoch) in [("a", 1), ("b", 1), ("a", 3)] {
         client.settle(meter, epoch, 5);
     }
@@ -199,7 +200,7 @@ fn many_epochs_are_sealed_once_however_a_retry_groups_them() {
 /// A node whose archive is compact, so that small epochs share their actions. Meter `a` has a value in each
 /// of these epochs.
 fn compact_client(epochs: impl IntoIterator<Item = u64>) -> Client {
-    let client = Client::newest();
+    let client = Client::new();
     client.solo.apply(ledger::Body::CompactArchive {});
     for epoch in epochs {
         client.settle("a", epoch, 5);
@@ -236,9 +237,8 @@ fn consecutive_epochs_of_one_day_share_an_action() {
 
 #[test]
 fn only_a_cap_from_before_rules_6_needs_an_action_for_each_epoch() {
-    for (rules, actions) in [(5, 3), (6, 1)] {
-        let client = Client::new();
-        client.adopt_rules(rules);
+    for (rules, actions) in [(5, 3), (NEWEST, 1)] {
+        let client = Client::under(rules);
         client.solo.apply(ledger::Body::CompactArchive {});
         let terms = json!({ "contractId": "capped", "assetId": "a", "partnerId": "b", "direction": "to",
             "delivery": "firm", "energy": 2, "energy_total": 5, "valid_from": 1, "valid_until": 3 });
@@ -322,7 +322,7 @@ fn seal_at_once(client: &Client, one: &[u64], other: &[u64]) {
 
 #[test]
 fn no_epoch_is_sealed_after_one_that_awaits_an_approval() {
-    let client = Client::newest();
+    let client = Client::new();
     for (meter, epoch) in [("a", 1), ("audited", 2), ("a", 3)] {
         client.settle(meter, epoch, 5);
     }
@@ -337,7 +337,7 @@ fn no_epoch_is_sealed_after_one_that_awaits_an_approval() {
 
 #[test]
 fn an_epoch_is_up_to_date_until_its_values_or_any_terms_change() {
-    let client = Client::newest();
+    let client = Client::new();
     let up_to_date = || client.done("balancing.epochs", json!({}))[0]["upToDate"] == true;
     let seal = || client.done("balancing.sealEpoch", json!({ "epoch": 7 }));
     let contract = |id: &str, cap: Option<u64>| json!({ "contractId": id, "assetId": "a", "partnerId": "b", "direction": "to", "energy": 1, "energy_total": cap, "valid_from": 0 });
@@ -385,12 +385,11 @@ fn an_epoch_is_up_to_date_until_its_values_or_any_terms_change() {
 
 #[test]
 fn no_epoch_is_up_to_date_beside_a_cap_from_before_rules_6() {
-    let client = Client::new();
-    client.adopt_rules(5);
+    let client = Client::under(5);
     let terms = json!({ "contractId": "capped", "assetId": "a", "partnerId": "b", "direction": "to", "energy": 1,
         "energy_total": 10, "valid_from": 0 });
     client.done("contract.add", terms);
-    client.adopt_rules(6);
+    client.adopt();
 
     client.settle("a", 7, -5);
     client.done("balancing.sealEpoch", json!({ "epoch": 7 }));
@@ -402,7 +401,7 @@ fn no_epoch_is_up_to_date_beside_a_cap_from_before_rules_6() {
 
 #[test]
 fn an_empty_epoch_needs_a_seal_exactly_if_a_firm_contract_delivers_in_it() {
-    let client = Client::newest();
+    let client = Client::new();
     let due = || -> Vec<u64> {
         let listed = client.done(
             "balancing.epochs",
@@ -444,7 +443,7 @@ fn an_empty_epoch_needs_a_seal_exactly_if_a_firm_contract_delivers_in_it() {
 
 #[test]
 fn metered_statements_are_signed_and_in_booking_order() {
-    let client = Client::newest();
+    let client = Client::new();
     for (meter, drawn, co2eq) in [("b", 10, 4), ("a", -7, 0), ("other", 1, 0), ("b", 5, 2)] {
         let total = json!({ "meterId": meter, "epoch": 7, "drawn": drawn, "co2eq": co2eq, "label": "x" });
         client.done("balancing.setSettlement", total);
@@ -467,7 +466,7 @@ fn metered_statements_are_signed_and_in_booking_order() {
 
 #[test]
 fn metered_statements_end_before_the_epoch_that_does_not_fit() {
-    let client = Client::newest();
+    let client = Client::new();
     client.settle("a", 6, 1);
     for _ in 0..200 {
         let value = json!({ "meterId": "a", "epoch": 7, "consumption": 1, "label": "x" });

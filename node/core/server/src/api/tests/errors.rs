@@ -1,5 +1,6 @@
 //! Tests that bad input gets a 4xx that names the field, and changes nothing.
 
+use ledger::state::rules_version::NEWEST;
 use phrases::{Says as _, phrase};
 use protocol::schema;
 use serde_json::{Value, json};
@@ -47,7 +48,7 @@ pub(super) fn good(action: &str) -> Value {
         "balancing.metered" => json!({ "assets": ["a"], "epochs": [1] }),
         "balancing.sealEpochs" => json!({ "epochs": [1] }),
         "cluster.order" => json!({ "order": "e30.e30.e30" }),
-        "cluster.adoptRules" => json!({ "rules": 1 }),
+        "cluster.adoptRules" => json!({ "rules": NEWEST }),
         "balancing.decodeSeal" => json!({ "seal": "e30.e30.e30" }),
         "balancing.late"
         | "balancing.assets"
@@ -104,7 +105,11 @@ pub(super) fn good(action: &str) -> Value {
 }
 
 pub(super) fn prepared() -> Client {
-    let client = Client::new();
+    with_contract(Client::new())
+}
+
+/// Adds the contract `c` from `a` to `b`.
+pub(super) fn with_contract(client: Client) -> Client {
     client.done("asset.upsert", json!({ "assetId": "a" }));
     client.done(
         "contract.add",

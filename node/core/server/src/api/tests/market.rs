@@ -40,7 +40,7 @@ impl Client {
 }
 
 fn market() -> Client {
-    let client = Client::newest();
+    let client = Client::new();
     client.done(
         "asset.upsertMany",
         json!([{ "assetId": "s" }, { "assetId": "b" }, { "assetId": "x" }]),
@@ -83,8 +83,12 @@ fn terms_and_gates_are_shown_and_closing_applies_beyond_the_horizon() {
         "invalid_parameter",
         Some("gate"),
     );
+}
+
+#[test]
+fn no_market_opens_before_rules_4() {
     is_error(
-        &Client::new().post("market.open", &terms("m")),
+        &Client::under(3).post("market.open", &terms("m")),
         409,
         "rules_too_old",
         None,

@@ -24,7 +24,7 @@ fn booked(client: &Client) -> i128 {
 
 #[test]
 fn a_new_meter_books_energy_from_its_second_reading() {
-    let client = Client::newest();
+    let client = Client::new();
     let none = client.get("/api/metering/lastReading?meterId=flat");
     assert_eq!((none.status.as_u16(), none.body), (200, Value::Null));
     let first = read(&client, 5_000, json!(BEGUN - 30 * DAY));
@@ -66,7 +66,7 @@ fn a_new_meter_books_energy_from_its_second_reading() {
 
 #[test]
 fn years_between_two_readings_are_taken_in_stages() {
-    let client = Client::newest();
+    let client = Client::new();
     read(&client, 0, json!("2022-01-01"));
     let applied = client.solo.ledger.read().applied();
     let second = read(&client, 3_000_001, json!("2023-11-01T00:00+01:00"));
@@ -91,7 +91,7 @@ fn years_between_two_readings_are_taken_in_stages() {
 
 #[test]
 fn a_reading_years_ahead_is_refused_before_anything_is_booked() {
-    let client = Client::newest();
+    let client = Client::new();
     let early = json!({ "meterId": "flat", "reading": 0, "time": "1999-12-31" });
     let got = client.post("metering.updateReading", &early);
     assert_eq!(got.status.as_u16(), 422, "{}", got.body);
@@ -108,7 +108,7 @@ fn a_reading_years_ahead_is_refused_before_anything_is_booked() {
 
 #[test]
 fn an_implausible_reading_is_refused_with_the_expected_form() {
-    let client = Client::newest();
+    let client = Client::new();
     let far = json!({ "meterId": "flat", "reading": 5, "time": BEGUN + 3 * DAY });
     is_error(
         &client.post("metering.updateReading", &far),
@@ -132,7 +132,7 @@ fn an_implausible_reading_is_refused_with_the_expected_form() {
 
 #[test]
 fn an_ignored_reading_says_why() {
-    let client = Client::newest();
+    let client = Client::new();
     assert_eq!(read(&client, 50, json!(BEGUN)).get("reason"), None);
     for (value, time, reason) in [
         (50, BEGUN, "repeated"),
@@ -146,7 +146,7 @@ fn an_ignored_reading_says_why() {
 
 #[test]
 fn no_stage_is_booked_if_a_later_one_meets_marked_totals() {
-    let client = Client::newest();
+    let client = Client::new();
     read(&client, 0, json!("2022-01-01"));
     let epoch = (BEGUN - DAY) / super::EPOCH_MS;
     let totals =

@@ -39,6 +39,7 @@ use axum::http::{HeaderMap, Request, StatusCode};
 use config::Cluster;
 use ed25519_dalek::{Signer, SigningKey};
 use ledger::log::block::Attestation;
+use ledger::state::rules_version::NEWEST;
 use ledger::{
     Action, Body as EntryBody, Entry, Envelope, Genesis, Ledger, NodeId, Nonce, PublicKey, Signature,
     Timestamp,
@@ -51,6 +52,7 @@ use crate::archive::ArchiveStatus;
 use crate::backend::{BareLedger, HealthReport, NodeStatus, Receipt, RequestError, Writes as _};
 use crate::runtime::admin_command::{self, AdminCommand, AdminTask};
 use crate::runtime::events::{Events, NodeEvent};
+use crate::testing::Founders;
 
 const NODE: NodeId = 1;
 const EPOCH_MS: u64 = 900_000;
@@ -63,6 +65,18 @@ fn key(seed: u8) -> SigningKey {
 
 fn public(key: &SigningKey) -> PublicKey {
     PublicKey(key.verifying_key().to_bytes())
+}
+
+fn genesis() -> Genesis {
+    let founders = Founders {
+        nodes: 1,
+        admin: 2,
+        gateway: 3,
+    };
+    Genesis {
+        created: Timestamp::new(BEGUN).expect("in range"),
+        ..founders.genesis()
+    }
 }
 
 /// A single-node backend that applies actions immediately, and signs blocks if signing is enabled.
@@ -91,17 +105,12 @@ struct State {
 
 impl Solo {
     fn new() -> Arc<Self> {
+        Solo::under(NEWEST)
+    }
+
+    fn under(rules: u32) -> Arc<Self> {
         let solo = Solo::empty();
-        let genesis = Genesis {
-            salt: [1; 32],
-            created: Timestamp::new(BEGUN).expect("in range"),
-            epoch_ms: EPOCH_MS,
-            nodes: vec![(NODE, public(&key(1)))],
-            admins: vec![public(&key(2))],
-            gateways: vec![public(&key(3))],
-            development: true,
-        };
-        solo.apply(EntryBody::Genesis { genesis });
+        solo.apply(EntryBody::founding(genesis().with_rules(rules)));
         solo
     }
 
@@ -234,31 +243,26 @@ fn paused_runtime() -> tokio::runtime::Runtime {
 
 impl Client {
     fn new() -> Self {
+        Client::under(NEWEST)
+    }
+
+    /// For a test that is about older rules.
+    fn under(rules: u32) -> Self {
         let mut cluster = Cluster::shipped();
         cluster.limits.body_bytes = 64 << 10;
         cluster.limits.batch = 100;
         // With a single node, handlers contact no peers.
         cluster.nodes.truncate(1);
-        let solo = Solo::new();
+        let solo = Solo::under(rules);
         Client {
             router: super::router(Arc::clone(&solo), &cluster),
             solo,
         }
     }
 
-    /// Creates a client of a node that runs the newest rules.
-    fn newest() -> Self {
-        let client = Client::new();
-        client.adopt();
-        client
-    }
-
     /// Makes the node adopt the newest rules.
     fn adopt(&self) {
-        self.adopt_rules(ledger::state::rules_version::NEWEST);
-    }
-
-    fn adopt_rules(&self, rules: u32) {
+        let rules = NEWEST;
         for (signer, action) in [
             (key(1), Action::KnowRules { node: NODE, rules }),
             (key(2), Action::AdoptRules { rules }),

@@ -19,7 +19,7 @@ fn sale(id: &str, buyer: &str, more: &Value) -> Value {
 
 /// The roof sells under `sun` and then under `rest`.
 fn trading(more: &Value) -> Client {
-    let client = Client::newest();
+    let client = Client::new();
     client.done(
         "contract.addMany",
         json!([sale("sun", "ann", more), sale("rest", "ben", more)]),
@@ -76,7 +76,7 @@ fn lists_show_a_ppa_once_and_its_history_has_the_versions() {
 
 #[test]
 fn an_epoch_of_rules_1_keeps_the_first_version_and_the_response_says_so() {
-    let client = Client::new();
+    let client = Client::under(1);
     client.done("contract.add", sale("sun", "ann", &json!({ "delivery": "firm" })));
     client.settle("roof", NOW - 8, 0);
     let seal = || client.done("balancing.sealEpoch", json!({ "epoch": NOW - 8 }));
@@ -116,7 +116,7 @@ fn only_an_end_at_the_start_of_an_epoch_is_noted() {
         ("2030-01-01T14:59", false),
         ("2030-01-01", false),
     ] {
-        let response = Client::newest().done(
+        let response = Client::new().done(
             "contract.add",
             sale("sun", "ann", &json!({ "valid_until": until })),
         );
@@ -257,7 +257,7 @@ fn a_contract_whose_bills_depend_on_the_sealing_has_a_note() {
     ] {
         let one = sale("sun", "ann", &terms);
         for (action, body) in [("contract.addMany", json!([one])), ("contract.add", one)] {
-            let response = Client::newest().done(action, body);
+            let response = Client::new().done(action, body);
             match note {
                 Some(part) => assert_notes(&response, part),
                 None => assert_eq!(response.get("note"), None),
@@ -268,7 +268,7 @@ fn a_contract_whose_bills_depend_on_the_sealing_has_a_note() {
 
 #[test]
 fn a_firm_contract_is_refused_without_a_start() {
-    let client = Client::newest();
+    let client = Client::new();
     let undated = sale("sun", "ann", &json!({ "delivery": "firm", "valid_from": null }));
     let batch = json!([sale("rest", "ben", &Value::Null), undated]);
     for (action, body, field) in [
@@ -286,8 +286,7 @@ fn a_firm_contract_is_refused_without_a_start() {
 
 #[test]
 fn before_rules_6_a_cap_in_a_pool_has_a_note() {
-    let client = Client::new();
-    client.adopt_rules(5);
+    let client = Client::under(5);
     let capped = sale("sun", "ann", &json!({ "delivery": "shared", "energy_total": 90 }));
     assert_notes(&client.done("contract.add", capped), phrase!("lifetime cap"));
 }

@@ -2,11 +2,12 @@
 
 use serde_json::json;
 
-use super::errors::{is_error, prepared};
+use super::Client;
+use super::errors::{is_error, with_contract};
 
 #[test]
 fn features_of_newer_rules_are_refused_with_the_adoption_command() {
-    let client = prepared();
+    let client = with_contract(Client::under(1));
     let applied = client.solo.ledger.read().applied();
     let total = json!({ "meterId": "m", "epoch": 1, "drawn": 5, "label": "x" });
     let shared = |share: f64| json!({ "assetId": "a", "partnerId": "b", "direction": "to", "energy": 9, "delivery": "shared", "share": share });

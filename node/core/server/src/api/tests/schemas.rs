@@ -1,5 +1,6 @@
 //! Every response matches its schema in the OpenAPI document.
 
+use ledger::state::rules_version::NEWEST;
 use serde_json::{Value, json};
 
 use super::tutorial::taught;
@@ -213,7 +214,7 @@ fn gate_every_response_matches_its_schema() {
         ("access.settings", json!({})),
         ("access.publicKey", json!({})),
         ("cluster.status", json!({})),
-        ("cluster.adoptRules", json!({ "rules": 1 })),
+        ("cluster.adoptRules", json!({ "rules": NEWEST })),
         ("cluster.dialOuts", json!({})),
         ("cluster.nodes", json!({})),
         ("cluster.certifiedEpochs", json!({})),
@@ -228,7 +229,7 @@ fn gate_every_response_matches_its_schema() {
         check(action, body);
         seen.push(action);
     }
-    let client = Client::newest();
+    let client = Client::new();
     let grant = json!({ "key": super::public(&key(9)), "role": "reader", "scope": "g" });
     let total = json!({ "meterId": "m", "epoch": 3, "drawn": 7, "label": "x" });
     for (action, body) in [

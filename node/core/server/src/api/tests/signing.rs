@@ -139,7 +139,7 @@ fn every_kind_of_action_has_a_vector_and_matches_it() {
 
 /// Asserts that the unsigned route submits exactly the actions that a client would sign.
 fn assert_same(call: &str, (content_type, body): (&str, Vec<u8>)) {
-    let client = Client::newest();
+    let client = Client::new();
     let path = format!("/api/{}", call.replace('.', "/"));
     let headers = [("content-type", content_type), ("idempotency-key", "k")];
     let got = client.raw("POST", &path, &headers, body.clone());
@@ -224,7 +224,7 @@ fn a_summary_names_what_is_at_stake() {
 
 #[test]
 fn a_pending_action_is_listed_for_the_keys_whose_signature_it_lacks() {
-    let client = Client::newest();
+    let client = Client::new();
     let (seller, buyer, auditor) = (key(10), key(11), key(12));
     let mut nonce = 0;
     let mut signed = |signer: &SigningKey, call: &str, params: Value| {
@@ -310,7 +310,7 @@ fn a_pending_action_is_listed_for_the_keys_whose_signature_it_lacks() {
 
 #[test]
 fn a_signed_reading_long_after_the_last_one_says_what_to_do() {
-    let client = Client::newest();
+    let client = Client::new();
     let first = json!({ "meterId": "m", "reading": 1, "time": "2020-01-01" });
     client.done("metering.updateReading", first);
     let body = (JSON, br#"{"meterId": "m", "reading": 9}"#.to_vec());

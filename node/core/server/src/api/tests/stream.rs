@@ -50,7 +50,7 @@ fn settle(settlements: Vec<Settlement>) -> StreamRequest {
 /// The response to a total reports the statements that booked the difference, of which there may be none.
 #[tokio::test]
 async fn totals_can_be_sent_on_the_stream() {
-    let solo = Client::newest().solo;
+    let solo = Client::new().solo;
     for lacked in [2, 0] {
         let totals = vec![settlement("a", 1), settlement("b", -2)];
         let question = StreamRequest::settle(&Action::SetTotals { totals }, None);

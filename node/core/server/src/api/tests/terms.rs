@@ -15,7 +15,7 @@ fn rule(client: &Client, from: &str, valid_from: Value) -> Value {
 
 #[test]
 fn a_change_of_supplier_holds_from_its_date_on() {
-    let client = Client::newest();
+    let client = Client::new();
     assert_eq!(rule(&client, "old", Value::Null), json!(0));
     assert_eq!(
         rule(&client, "new", json!("2026-12-01T00:00+01:00")),
@@ -56,7 +56,7 @@ fn a_change_of_supplier_holds_from_its_date_on() {
 
 #[test]
 fn contracts_and_their_order_are_those_of_the_epoch() {
-    let client = Client::newest();
+    let client = Client::new();
     for (id, direction) in [("first", "to"), ("second", "to"), ("bought", "from")] {
         let body = json!({ "contractId": id, "assetId": "roof", "partnerId": id, "direction": direction, "energy": 9, "delivery": "matched" });
         let made = client.done("contract.add", body);
@@ -98,7 +98,7 @@ fn contracts_and_their_order_are_those_of_the_epoch() {
 
 #[test]
 fn dates_are_taken_for_a_contract_under_any_rules() {
-    for client in [Client::new(), Client::newest()] {
+    for client in [Client::under(1), Client::new()] {
         let made = client.done(
             "contract.add",
             json!({
@@ -116,7 +116,7 @@ fn dates_are_taken_for_a_contract_under_any_rules() {
 
 #[test]
 fn only_a_shared_contract_has_a_share() {
-    let client = Client::newest();
+    let client = Client::new();
     let body = |delivery: &str, share: Value| json!({ "assetId": "a", "partnerId": "b", "direction": "to", "energy": 1, "delivery": delivery, "share": share });
     for (share, shown) in [
         (json!(0.333_333), json!(0.333_333)),

@@ -18,7 +18,7 @@ fn counts(answer: &Value) -> [&Value; 5] {
 
 #[test]
 fn a_file_that_is_sent_twice_counts_once_and_a_better_value_corrects_it() {
-    let client = Client::newest();
+    let client = Client::new();
     let file = json!([total("m1", 1, 500), total("m2", 1, -20), total("m1", 2, 0)]);
     assert_eq!(
         counts(&client.done("balancing.setSettlements", file.clone())),
@@ -60,7 +60,7 @@ fn a_file_that_is_sent_twice_counts_once_and_a_better_value_corrects_it() {
 
 #[test]
 fn a_packed_batch_of_totals_books_the_same_as_its_rows() {
-    let client = Client::newest();
+    let client = Client::new();
     client.done("balancing.addRoster", json!({ "meters": ["a", "b"] }));
     let meters: Vec<AssetId> = ["a", "b"].map(|id| id.parse().expect("an id")).into();
     let row = |place, consumption| Row {
@@ -84,7 +84,7 @@ fn a_packed_batch_of_totals_books_the_same_as_its_rows() {
 
 #[test]
 fn a_batch_of_totals_is_refused_as_a_whole_and_names_the_row() {
-    let client = Client::newest();
+    let client = Client::new();
     let root = total("eaf_generic_balancegroup", 1, 5);
     let large = total("m", 1, (1 << 40) + 1);
     for (bad, code, field) in [
@@ -106,8 +106,8 @@ fn a_batch_of_totals_is_refused_as_a_whole_and_names_the_row() {
 }
 
 #[test]
-fn an_epoch_that_was_sealed_by_older_rules_takes_no_totals_and_says_so() {
-    let client = Client::new();
+fn an_epoch_that_was_sealed_under_rules_1_takes_no_totals_and_says_so() {
+    let client = Client::under(1);
     client.done(
         "balancing.addSettlement",
         json!({ "meterId": "m", "epoch": 1, "consumption": 5, "label": "x", "autoseal": 0 }),

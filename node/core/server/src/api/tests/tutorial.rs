@@ -89,7 +89,10 @@ fn the_seal_has_eafs_figures_and_ours() {
         ("watermark", json!(4)),
         ("residual", json!(500)),
         ("position", json!(500)),
-        ("contracts", json!([{ "contractId": "ppa1", "energy": 200 }])),
+        (
+            "contracts",
+            json!([{ "contractId": "ppa1", "energy": 200, "total": 200 }]),
+        ),
         ("previous", json!("0".repeat(64))),
         (
             "clearing",

@@ -85,10 +85,9 @@ fn all_test_vectors_pass_over_http() {
     assert!(paths.len() >= 10);
     for path in paths {
         let vector: Value = serde_json::from_slice(&std::fs::read(&path).expect("readable")).expect("JSON");
-        let client = Client::new();
-        if let Some(rules) = vector["rules"].as_u64() {
-            client.adopt_rules(rules.try_into().expect("a version"));
-        }
+        // A vector is about the rules that it names, or else about rules 1.
+        let rules = vector["rules"].as_u64().unwrap_or(1);
+        let client = Client::under(rules.try_into().expect("a version"));
         for (number, each) in vector["steps"].as_array().expect("steps").iter().enumerate() {
             step(&client, each, &format!("{} step {number}", path.display()));
         }
@@ -135,7 +134,7 @@ fn the_example_of_marked_totals_passes_over_http() {
         "/../../../tests/vectors/metering/marked_totals.json"
     );
     let vector: Value = serde_json::from_slice(&std::fs::read(path).expect("the vector")).expect("JSON");
-    let client = Client::newest();
+    let client = Client::new();
     for (number, one) in vector["steps"].as_array().expect("steps").iter().enumerate() {
         step(&client, one, &format!("step {number}"));
     }
@@ -149,8 +148,7 @@ fn the_example_of_versions_passes_over_http_from_rules_3_on() {
     );
     let vector: Value = serde_json::from_slice(&std::fs::read(path).expect("the vector")).expect("JSON");
     for rules in 3..=ledger::state::rules_version::NEWEST {
-        let client = Client::new();
-        client.adopt_rules(rules);
+        let client = Client::under(rules);
         for (number, one) in vector["steps"].as_array().expect("steps").iter().enumerate() {
             step(&client, one, &format!("rules {rules}, step {number}"));
             let mut ledger = client.solo.ledger.write();

@@ -7,21 +7,23 @@ use bytes::Bytes;
 use gridseal_table::Table;
 use ledger::base::canonical::Canonical as _;
 use ledger::checkpoint::DigestCache;
-use ledger::{Action, Body, Epoch, Ledger};
+use ledger::{Action, Body, Epoch, Genesis, Ledger};
 use phrases::{Says as _, phrase};
 use raft::AttachmentReader;
 
 use super::groups::{Node, check_files};
-use super::{Archiving, asset, epoch, seal, settle, settle_many};
+use super::{asset, epoch, genesis, genesis_without_rules, seal, settle, settle_many};
 use crate::archive::content::{CompactTable, Content};
 use crate::archive::source::Source;
 use crate::bill::{Draft, Period, Query};
 
 pub(super) fn compact_node(after_epochs: u64) -> Node {
-    let mut node = Node::new(Archiving {
-        after_epochs,
-        ..Archiving::default()
-    });
+    compact_node_of(genesis(), after_epochs)
+}
+
+/// Before rules 6, such a node writes supplements until it has announced that it knows them.
+pub(super) fn compact_node_of(genesis: Genesis, after_epochs: u64) -> Node {
+    let mut node = Node::grouping(genesis, after_epochs);
     node.switch_on();
     node
 }
@@ -98,23 +100,42 @@ async fn history(node: &mut Node, archives: bool) {
 
 #[tokio::test]
 async fn compact_groups_give_the_rows_bills_and_state_of_the_other_layouts() {
-    let mut compact = compact_node(4);
-    let mut resident = compact_node(4);
-    let mut sliced = Node::small();
+    let compact = compared_with_other_layouts(&genesis()).await;
+    assert_eq!(compact.layout(), ["4-7", "8-10", "11"]);
+    assert_eq!(compact.formats(), ["3", "3", "1"]);
+}
+
+#[tokio::test]
+async fn before_rules_6_compact_groups_with_supplements_give_the_same() {
+    let compact = compared_with_other_layouts(&genesis().with_rules(5)).await;
+    assert_eq!(
+        compact.layout(),
+        ["4-7", "4-late", "7-late", "8-10", "9-late", "11"]
+    );
+    assert_eq!(compact.formats(), ["3", "1", "1", "3", "1", "1"]);
+}
+
+/// Plays the [`history`] in each layout, and returns the node that has compact groups.
+async fn compared_with_other_layouts(genesis: &Genesis) -> Node {
+    let mut compact = compact_node_of(genesis.clone(), 4);
+    let mut resident = compact_node_of(genesis.clone(), 4);
+    let mut sliced = Node::grouping(genesis.clone(), 4);
     // This keeps the log indexes equal.
     sliced.apply(Body::Tick {});
     history(&mut compact, true).await;
     history(&mut resident, false).await;
     history(&mut sliced, true).await;
 
-    assert_eq!(
-        compact.layout(),
-        ["4-7", "4-late", "7-late", "8-10", "9-late", "11"]
-    );
-    assert_eq!(compact.formats(), ["3", "1", "1", "3", "1", "1"]);
+    compact.sweep();
     assert_eq!(sliced.formats(), ["2", "1", "1", "2", "1", "1"]);
     for table in ["-statements-", "-seals-"] {
-        assert_eq!(compact.rows(table), sliced.rows(table));
+        // A correction's rows are in its group's file or in a later one.
+        let sorted = |node: &Node| {
+            let mut rows = node.rows(table);
+            rows.sort_by_cached_key(|row| format!("{row:?}"));
+            rows
+        };
+        assert_eq!(sorted(&compact), sorted(&sliced));
     }
     check_files(&compact, &compact).expect("its own files");
 
@@ -139,6 +160,7 @@ async fn compact_groups_give_the_rows_bills_and_state_of_the_other_layouts() {
         }
     }
     assert_eq!(compact.whole_state().await, resident.whole_state().await);
+    compact
 }
 
 #[tokio::test]
@@ -195,7 +217,7 @@ async fn the_index_of_the_switch_is_in_the_snapshot_and_its_digest_but_changes_n
 /// Like those of the other layouts, these bytes must not change.
 #[tokio::test]
 async fn compact_files_keep_their_bytes() {
-    let mut node = compact_node(4);
+    let mut node = compact_node_of(genesis_without_rules(), 4);
     node.seal_together(4..10).await;
     node.book(20, 1).await;
     node.book(5, 11).await;
@@ -208,6 +230,24 @@ async fn compact_files_keep_their_bytes() {
         "0000000000005-late-statements-d832d42285baeb9c.parquet",
         "0000000000008-0000000000009-seals-fd2c47814e381955.parquet",
         "0000000000008-0000000000009-statements-1cd99ec0a97eab2a.parquet",
+    ];
+    assert_eq!(Vec::from_iter(node.files()), expected);
+}
+
+/// The files of release 0.13.0, whose leaves are salted: a single epoch, and a group that was written again.
+#[tokio::test]
+async fn files_of_rules_6_keep_their_bytes() {
+    let mut node = compact_node_of(genesis().with_rules(6), 4);
+    node.live(3..14).await;
+    node.book(5, 11).await;
+    node.archive().await;
+    node.sweep();
+
+    let expected = [
+        "0000000000003-seals-599be4796371251e.parquet",
+        "0000000000003-statements-b5907cf9b46e57e6.parquet",
+        "0000000000004-0000000000007-seals-0261c4905a4fa23f.parquet",
+        "0000000000004-0000000000007-statements-00f166a85782eba2.parquet",
     ];
     assert_eq!(Vec::from_iter(node.files()), expected);
 }
@@ -346,7 +386,7 @@ async fn only_small_epochs_that_will_join_one_group_share_a_block() {
         shares(&node, 12, 13) && shares(&node, 13, 12),
         "a correction before the group is planned"
     );
-    assert!(!shares(&node, 4, 5), "archived epochs");
+    assert!(shares(&node, 4, 5), "their group is written again");
 
     node.act(vec![settle_many(0..2_000, 900)]).await;
     assert!(shares(&node, 13, 14), "idle assets don't count");
@@ -360,8 +400,8 @@ async fn only_small_epochs_that_will_join_one_group_share_a_block() {
 }
 
 #[tokio::test]
-async fn a_correction_does_not_store_the_leaves_of_a_shared_block_again() {
-    let mut shared = compact_node(96);
+async fn before_rules_6_a_supplement_does_not_store_the_leaves_of_a_shared_block_again() {
+    let mut shared = compact_node_of(genesis().with_rules(5), 96);
     assert_eq!(shared.import(3, 0..96).await, 2);
     let leaves = shared
         .archive

@@ -14,9 +14,6 @@ impl Node {
         let mut node = Node::new(Archiving::default());
         node.archive.limits.correctable_seals = correctable_seals;
         node.switch_on();
-        let rules = ledger::state::rules_version::NEWEST;
-        node.act_as(1, Action::KnowRules { node: 1, rules });
-        node.act_as(2, Action::AdoptRules { rules });
         node.set_correction_window(CORRECTION_EPOCHS);
         node
     }

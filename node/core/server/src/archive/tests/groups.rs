@@ -6,12 +6,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bytes::Bytes;
-use ledger::{Action, Body, Ledger};
+use ledger::{Action, Body, Genesis, Ledger};
 use parquet::record::Field;
 use phrases::{Says as _, phrase};
 use tokio::sync::watch;
 
-use super::{Archive, Archiving, Solo, archive_of, asset, columns, epoch, place, seal, settle, settle_many};
+use super::{
+    Archive, Archiving, Solo, archive_of, asset, columns, epoch, genesis, genesis_without_rules, place, seal,
+    settle, settle_many,
+};
 use crate::archive::file_set::FileSet;
 use crate::archive::rewriter::RewriteSchedule;
 
@@ -24,7 +27,11 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) fn new(limits: Archiving) -> Node {
-        let (mut solo, directory) = (Solo::new(), place());
+        Node::founded(genesis(), limits)
+    }
+
+    fn founded(genesis: Genesis, limits: Archiving) -> Node {
+        let (mut solo, directory) = (Solo::founded(genesis), place());
         let (mut archive, _feed) = archive_of(
             std::mem::replace(&mut solo.ledger, Ledger::new()),
             directory.path(),
@@ -40,10 +47,16 @@ impl Node {
 
     /// A node with groups of four epochs.
     pub(super) fn small() -> Node {
-        Node::new(Archiving {
-            after_epochs: 4,
+        Node::grouping(genesis(), 4)
+    }
+
+    /// A node of this cluster, with groups of this many epochs.
+    pub(super) fn grouping(genesis: Genesis, after_epochs: u64) -> Node {
+        let limits = Archiving {
+            after_epochs,
             ..Archiving::default()
-        })
+        };
+        Node::founded(genesis, limits)
     }
 
     /// Applies and certifies an entry like the state machine does. The archiver doesn't run.
@@ -156,13 +169,8 @@ async fn a_live_cluster_writes_two_files_a_day() {
     let mut node = Node::new(Archiving::default());
     node.live(96..288).await;
     assert_eq!(node.layout(), [""; 0], "epoch 191 is not older than 96 epochs");
-    assert!(
-        node.archive.ledger.read().snapshot()[0] < 7,
-        "older builds can read it"
-    );
     node.live(288..385).await;
     assert_eq!(node.layout(), ["96-191", "192-287"]);
-    assert_eq!(node.archive.ledger.read().snapshot()[0], 7);
     let bytes = node
         .files()
         .iter()
@@ -171,6 +179,20 @@ async fn a_live_cluster_writes_two_files_a_day() {
     let status = node.archive.status();
     assert_eq!((status.epochs, status.bytes), (192, bytes));
     assert_eq!(node.archive.ledger.read().snapshot_files().count(), 4);
+}
+
+/// Snapshots of newer rules have a higher version from the start.
+#[tokio::test]
+async fn under_rules_1_snapshots_get_version_7_only_with_the_first_group() {
+    let mut node = Node::grouping(genesis().with_rules(1), 4);
+    let version = |node: &Node| node.archive.ledger.read().snapshot()[0];
+    node.live(4..12).await;
+    assert_eq!(node.layout(), [""; 0]);
+    assert!(version(&node) < 7, "older builds can read it");
+
+    node.live(12..13).await;
+    assert_eq!(node.layout(), ["4-7"]);
+    assert_eq!(version(&node), 7);
 }
 
 #[tokio::test]
@@ -197,10 +219,11 @@ async fn the_memory_limit_ends_a_group_early() {
 
 #[tokio::test]
 async fn older_epochs_are_archived_before_a_large_epoch_is_sealed() {
-    let mut node = Node::new(Archiving {
+    let limits = Archiving {
         keep_seals: 10_000,
         ..Archiving::default()
-    });
+    };
+    let mut node = Node::new(limits);
     let archived = |node: &Node| node.archive.ledger.read().archived_epochs().count();
     node.book(1, 100).await;
     for (meters, expected) in [(0..9_000, 0), (9_000..10_000, 1)] {
@@ -208,12 +231,16 @@ async fn older_epochs_are_archived_before_a_large_epoch_is_sealed() {
         node.archive().await;
         assert_eq!(archived(&node), expected);
     }
+
     // The large epoch still counts when a later epoch has a value too.
-    node.act(vec![settle("pv", 1, 5), seal(1), settle("pv", 3, 5)])
+    let mut later = Node::new(limits);
+    later
+        .act(vec![settle_many(0..10_000, 2), settle("pv", 3, 5)])
         .await;
-    let policy = node.archive.limits.policy();
-    let restored = Ledger::restore(&node.archive.ledger.read().snapshot()).expect("its own snapshot");
-    assert_eq!(restored.due_for_archive(&policy.into()), [[epoch(1)]]);
+    later.book(1, 100).await;
+    later.restart();
+    later.archive().await;
+    assert_eq!(archived(&later), 1);
 }
 
 #[tokio::test]
@@ -322,7 +349,7 @@ async fn an_epoch_that_was_loaded_but_not_changed_gets_no_supplement() {
 /// nodes of different releases can't repair each other's files.
 #[tokio::test]
 async fn every_kind_of_file_keeps_its_released_bytes() {
-    let mut node = Node::small();
+    let mut node = Node::grouping(genesis_without_rules(), 4);
     node.live(3..14).await;
     node.book(5, 11).await;
     node.archive().await;

@@ -32,6 +32,7 @@ use super::format::{self, Names};
 use super::{Archive, decode};
 use crate::gateway::sign_envelope;
 use crate::runtime::read_view::ReadView;
+use crate::testing::Founders;
 
 const EAGER: EvictionPolicy = EvictionPolicy {
     after_epochs: 0,
@@ -63,23 +64,36 @@ struct Solo {
     now: u64,
 }
 
+fn genesis() -> Genesis {
+    let founders = Founders {
+        nodes: 1,
+        admin: 2,
+        gateway: 3,
+    };
+    founders.genesis()
+}
+
+/// The genesis of the cluster whose files are pinned from earlier releases. It names no rules, which means
+/// rules 1.
+fn genesis_without_rules() -> Genesis {
+    Genesis {
+        salt: [1; 32],
+        ..genesis()
+    }
+}
+
 impl Solo {
     fn new() -> Solo {
+        Solo::founded(genesis())
+    }
+
+    fn founded(genesis: Genesis) -> Solo {
         let mut solo = Solo {
             ledger: Ledger::new(),
             index: 0,
             now: 1000,
         };
-        let genesis = Genesis {
-            salt: [1; 32],
-            created: Timestamp::ZERO,
-            epoch_ms: 900_000,
-            nodes: vec![(1, public(&key(1)))],
-            admins: vec![public(&key(2))],
-            gateways: vec![public(&key(3))],
-            development: true,
-        };
-        solo.apply(Body::Genesis { genesis });
+        solo.apply(Body::founding(genesis));
         solo
     }
 
@@ -248,6 +262,8 @@ fn an_epoch_round_trips_through_its_archive_files() {
     assert!(ledger.evict(&out, named));
     assert_ne!(ledger.snapshot(), whole);
     assert!(ledger.load(&back));
+    // A snapshot also records that the epoch has been archived before.
+    ledger.forget_archive_files();
     assert_eq!(ledger.snapshot(), whole);
 }
 
@@ -370,9 +386,6 @@ fn the_parquet_columns_have_the_ledgers_names_and_figures() {
 #[test]
 fn reversed_energy_does_not_count_as_delivered_in_the_files() {
     let mut solo = Solo::new();
-    let rules = ledger::state::rules_version::NEWEST;
-    solo.act_as(&key(1), vec![Action::KnowRules { node: 1, rules }]);
-    solo.act_as(&key(2), vec![Action::AdoptRules { rules }]);
     for drawn in [500, 450] {
         let Action::Settle { settlements } = settle("load", 7, drawn) else {
             panic!("settlements");

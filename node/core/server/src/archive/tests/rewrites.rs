@@ -5,37 +5,21 @@ use std::time::Duration;
 use ledger::checkpoint::DigestCache;
 use ledger::state::archive::{ArchivedEpoch, BlockLeaves};
 use ledger::state::ledger::Piece;
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Body, Digest, Ledger};
 
-use super::compact::compact_node;
+use super::compact::{compact_node, compact_node_of};
 use super::groups::{Node, check_files};
-use super::{decode, epoch, key, seal, settle, settle_many};
+use super::{decode, epoch, genesis, key, seal, settle, settle_many};
 use crate::archive::file_set::{FileSet, confirms};
 
-const RULES: u32 = 6;
-
 impl Node {
-    /// A node with groups of this many epochs, in a cluster that is completely upgraded.
-    fn rewriting(after_epochs: u64) -> Node {
-        let mut node = compact_node(after_epochs);
-        node.finish_upgrade();
-        node
-    }
-
+    /// Announces the rules whose build writes corrected groups again.
     fn finish_upgrade(&mut self) {
-        self.govern(
-            1,
-            Action::KnowRules {
-                node: 1,
-                rules: RULES,
-            },
-        );
-    }
-
-    fn govern(&mut self, signer: u8, action: Action) {
+        let announcement = Action::KnowRules { node: 1, rules: 6 };
         let mut ledger = self.archive.ledger.write();
         std::mem::swap(&mut self.solo.ledger, &mut ledger);
-        self.solo.act_as(&key(signer), vec![action]);
+        self.solo.act_as(&key(1), vec![announcement]);
         std::mem::swap(&mut self.solo.ledger, &mut ledger);
     }
 
@@ -60,8 +44,8 @@ fn checkpoint_digest(ledger: &Ledger) -> Digest {
 
 #[tokio::test]
 async fn a_corrected_group_gets_the_files_that_it_would_have_got_at_once() {
-    let mut rewritten = Node::rewriting(4);
-    let mut late = Node::rewriting(96);
+    let mut rewritten = compact_node(4);
+    let mut late = compact_node(96);
     for node in [&mut rewritten, &mut late] {
         node.seal_together(4..8).await;
         node.book(12, 1).await;
@@ -94,7 +78,7 @@ async fn neither_skipped_versions_nor_restarts_change_the_files_even_if_epochs_o
     const CORRECTIONS: [(u64, u32); 6] = [(9, 2), (13, 300), (10, 2_000), (13, 1_700), (15, 1), (10, 1_900)];
 
     async fn history(archives_after: impl Fn(usize) -> bool) -> Node {
-        let mut node = Node::rewriting(8);
+        let mut node = compact_node(8);
         node.seal_together(8..16).await;
         node.book(99, 1).await;
         node.archive().await;
@@ -119,8 +103,8 @@ async fn neither_skipped_versions_nor_restarts_change_the_files_even_if_epochs_o
 
 #[tokio::test]
 async fn an_open_epoch_keeps_its_old_rows_until_it_is_sealed() {
-    let mut eager = Node::rewriting(4);
-    let mut patient = Node::rewriting(4);
+    let mut eager = compact_node(4);
+    let mut patient = compact_node(4);
     for node in [&mut eager, &mut patient] {
         node.live(4..13).await;
         node.act(vec![settle("new", 5, 3), settle("pv", 6, 9), seal(6)])
@@ -143,7 +127,7 @@ async fn an_open_epoch_keeps_its_old_rows_until_it_is_sealed() {
 
 #[tokio::test]
 async fn an_epoch_that_was_loaded_but_not_changed_causes_no_rewrite() {
-    let mut node = Node::rewriting(4);
+    let mut node = compact_node(4);
     node.live(4..13).await;
     node.archive.load([epoch(5)].into()).await.expect("a disk");
     node.restart();
@@ -154,10 +138,10 @@ async fn an_epoch_that_was_loaded_but_not_changed_causes_no_rewrite() {
 }
 
 #[tokio::test]
-async fn supplements_are_written_during_an_upgrade_and_merged_after_it() {
+async fn supplements_are_written_during_an_upgrade_from_rules_5_and_merged_after_it() {
     for is_compact in [true, false] {
-        let mut quick = Node::small();
-        let mut slow = Node::small();
+        let mut quick = Node::grouping(genesis().with_rules(5), 4);
+        let mut slow = Node::grouping(genesis().with_rules(5), 4);
         for node in [&mut quick, &mut slow] {
             node.apply(if is_compact {
                 Body::CompactArchive {}
@@ -189,7 +173,7 @@ async fn supplements_are_written_during_an_upgrade_and_merged_after_it() {
 
 #[tokio::test]
 async fn a_group_that_was_too_large_for_a_compact_table_gets_supplements() {
-    let mut node = Node::rewriting(2);
+    let mut node = compact_node(2);
     for at in 2..4 {
         node.act(vec![settle_many(0..2_000, at), seal(at)]).await;
     }
@@ -210,16 +194,19 @@ async fn a_group_that_was_too_large_for_a_compact_table_gets_supplements() {
 
 #[tokio::test]
 async fn corrections_share_a_block_once_their_group_is_written_again() {
+    let mut upgrading = compact_node_of(genesis().with_rules(5), 4);
     let mut node = compact_node(4);
+    upgrading.live(4..17).await;
     node.live(4..17).await;
     let policy = node.archive.policy();
     let shares = |node: &Node, earlier, next| {
         let ledger = node.archive.ledger.read();
         ledger.may_share_block(&[epoch(earlier)], epoch(next), &policy)
     };
-    assert!(!shares(&node, 4, 5), "a voter has an older build");
+    assert!(!shares(&upgrading, 4, 5), "a voter has an older build");
+    upgrading.finish_upgrade();
+    assert!(shares(&upgrading, 4, 5));
 
-    node.finish_upgrade();
     node.act(vec![settle("pv", 5, 1)]).await;
     assert!(shares(&node, 4, 5) && shares(&node, 5, 6));
     assert!(!shares(&node, 7, 8), "another group");
@@ -234,7 +221,7 @@ async fn corrections_share_a_block_once_their_group_is_written_again() {
 
 #[tokio::test(start_paused = true)]
 async fn corrections_stay_in_memory_until_a_damaged_file_is_back() {
-    let mut node = Node::rewriting(4);
+    let mut node = compact_node(4);
     node.live(4..13).await;
     node.book(5, 11).await;
     let files = node.files();
@@ -258,8 +245,8 @@ async fn corrections_stay_in_memory_until_a_damaged_file_is_back() {
 #[tokio::test]
 async fn rows_that_differ_from_the_ledger_are_not_copied() {
     for is_open in [false, true] {
-        let mut node = Node::rewriting(4);
-        let mut other = Node::rewriting(4);
+        let mut node = compact_node(4);
+        let mut other = compact_node(4);
         for (node, energy) in [(&mut node, 1), (&mut other, 2)] {
             node.live(4..7).await;
             node.book(7, energy).await;
@@ -292,7 +279,7 @@ async fn rows_that_differ_from_the_ledger_are_not_copied() {
 /// No digest covers the earlier version of an open epoch, which may come from a peer.
 #[tokio::test]
 async fn a_copy_of_an_open_epoch_needs_all_seals_of_its_blocks() {
-    let mut node = Node::rewriting(4);
+    let mut node = compact_node(4);
     node.live(4..13).await;
     node.act(vec![settle("pv", 6, 1)]).await;
 
@@ -323,7 +310,7 @@ async fn a_copy_of_an_open_epoch_needs_all_seals_of_its_blocks() {
 
 #[tokio::test]
 async fn a_rewrite_gives_epochs_from_before_rules_4_their_digests() {
-    let mut node = Node::small();
+    let mut node = Node::grouping(genesis().with_rules(3), 4);
     node.live(4..13).await;
     node.book(5, 11).await;
     node.archive().await;
@@ -339,7 +326,7 @@ async fn a_rewrite_gives_epochs_from_before_rules_4_their_digests() {
 
 #[tokio::test]
 async fn a_voter_vouches_for_a_supplement_only_with_the_digest_of_its_own_version() {
-    let mut node = compact_node(4);
+    let mut node = Node::small();
     node.live(4..13).await;
     let earlier = FileSet::all(&node.archive.ledger.read());
     node.book(5, 11).await;
@@ -360,8 +347,8 @@ async fn a_voter_vouches_for_a_supplement_only_with_the_digest_of_its_own_versio
 
 #[tokio::test]
 async fn a_rewrite_is_dropped_if_a_snapshot_has_brought_other_files() {
-    let mut node = Node::rewriting(4);
-    let mut peer = Node::rewriting(4);
+    let mut node = compact_node(4);
+    let mut peer = compact_node(4);
     for node in [&mut node, &mut peer] {
         node.live(4..13).await;
         node.book(5, 11).await;
@@ -377,13 +364,11 @@ async fn a_rewrite_is_dropped_if_a_snapshot_has_brought_other_files() {
 
 #[tokio::test]
 async fn a_day_takes_one_entry_in_snapshots_of_rules_6_and_changes_no_checkpoint() {
-    for (adopts, version, entries) in [(false, 14, 96), (true, 16, 1)] {
-        let mut archiving = Node::rewriting(96);
-        let mut resident = Node::rewriting(96);
+    for (rules, version, entries) in [(5, 14, 96), (NEWEST, 16, 1)] {
+        let mut archiving = compact_node_of(genesis().with_rules(rules), 96);
+        let mut resident = compact_node_of(genesis().with_rules(rules), 96);
         for node in [&mut archiving, &mut resident] {
-            if adopts {
-                node.govern(2, Action::AdoptRules { rules: RULES });
-            }
+            node.finish_upgrade();
             node.seal_together(0..48).await;
             node.seal_together(48..96).await;
             node.book(999, 1).await;

@@ -85,11 +85,12 @@ impl Signatures {
 #[cfg(test)]
 mod tests {
     use ed25519_dalek::{Signer as _, SigningKey};
-    use ledger::{Action, Body, Entry, Epoch, Genesis, PublicKey, Settlement, Signature, Timestamp, Wh};
+    use ledger::{Action, Body, Entry, Epoch, PublicKey, Settlement, Signature, Timestamp, Wh};
     use tokio::sync::oneshot;
 
     use super::*;
     use crate::gateway::sign_envelope;
+    use crate::testing::Founders;
 
     fn key(of: NodeId) -> SigningKey {
         SigningKey::from_bytes(&[u8::try_from(of).expect("few nodes"); 32])
@@ -103,15 +104,10 @@ mod tests {
 
     impl Sealed {
         fn new() -> Self {
-            let public = |of| PublicKey(key(of).verifying_key().to_bytes());
-            let genesis = Genesis {
-                salt: [1; 32],
-                created: Timestamp::ZERO,
-                epoch_ms: 900_000,
-                nodes: [1, 2, 3].map(|node| (node, public(node))).to_vec(),
-                admins: vec![public(4)],
-                gateways: vec![public(4)],
-                development: true,
+            let founders = Founders {
+                nodes: 3,
+                admin: 4,
+                gateway: 4,
             };
             let epoch = Epoch::new(7).expect("an epoch");
             let settle = Action::Settle {
@@ -129,7 +125,7 @@ mod tests {
                 ledger: Ledger::new(),
                 block: 2,
             };
-            sealed.apply(1, Body::Genesis { genesis });
+            sealed.apply(1, Body::founding(founders.genesis()));
             let cluster = sealed.ledger.cluster();
             let envelopes = [(1, settle), (2, seal)]
                 .map(|(nonce, action)| sign_envelope(&key(4), cluster, [nonce; 16], Timestamp::ZERO, action));

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use config::identity::{key_x, public};
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Digest, Envelope, Grant, Limit, Role};
 use phrases::{Says as _, phrase};
 
@@ -24,13 +25,12 @@ fn grant(holder: u8, role: Role) -> Grant {
     Grant { key, role, scope }
 }
 
-async fn start(rules: u32) -> (Three, [Node; 3]) {
-    start_with(rules, "").await
+async fn start() -> (Three, [Node; 3]) {
+    start_with("").await
 }
 
-async fn start_with(rules: u32, settings: &str) -> (Three, [Node; 3]) {
-    let mut three = Three::new(settings);
-    three.genesis = three.genesis.clone().with_rules(rules);
+async fn start_with(settings: &str) -> (Three, [Node; 3]) {
+    let three = Three::new(settings);
     let nodes = [
         three.start(1, None).await,
         three.start(2, None).await,
@@ -85,14 +85,20 @@ async fn send(node: &Node, envelope: &Envelope) -> (&'static str, bool) {
 #[tokio::test]
 async fn unauthorized_writes_stay_out_of_the_log_and_a_lagging_node_refuses_no_valid_write() {
     on_local_set(async {
-        let (three, [one, two, last]) = start(3).await;
+        let (three, [one, two, last]) = start().await;
         for (action, code) in [
             (upsert("flat", None, None), "missing_role"),
             (settle("flat", 7, 5), "missing_role"),
             (Action::Settle { settlements: vec![] }, "missing_role"),
             (Action::UpsertAssets { assets: vec![] }, "missing_role"),
-            (Action::AdoptRules { rules: 3 }, "not_admin"),
-            (Action::KnowRules { node: 9, rules: 3 }, "unknown_node"),
+            (Action::AdoptRules { rules: NEWEST }, "not_admin"),
+            (
+                Action::KnowRules {
+                    node: 9,
+                    rules: NEWEST,
+                },
+                "unknown_node",
+            ),
             (Action::Withdraw { action: Digest::ZERO }, "unknown_pending"),
             (Action::Cosign { action: Digest::ZERO }, "unknown_pending"),
         ] {
@@ -120,7 +126,7 @@ async fn unauthorized_writes_stay_out_of_the_log_and_a_lagging_node_refuses_no_v
 #[tokio::test]
 async fn a_keys_rate_limit_applies_on_all_nodes_until_the_admins_raise_it() {
     on_local_set(async {
-        let (_three, nodes) = start(4).await;
+        let (_three, nodes) = start().await;
         let [one, two, _] = &nodes;
         let set_rate = |bytes| set_limit(Limit::BytesPerSecond, bytes);
         act(one, set_rate(1)).await;
@@ -146,7 +152,7 @@ async fn a_keys_rate_limit_applies_on_all_nodes_until_the_admins_raise_it() {
 #[tokio::test]
 async fn a_full_budget_is_temporary_if_the_cluster_file_turns_on_sealing() {
     on_local_set(async {
-        let (_three, nodes) = start_with(4, "[seal]\nauto = true\n").await;
+        let (_three, nodes) = start_with("[seal]\nauto = true\n").await;
         let one = &nodes[0];
         // This memory budget is enough for only one open epoch.
         act(one, set_limit(Limit::MemoryBytes, 5_000)).await;
@@ -166,7 +172,7 @@ async fn a_full_budget_is_temporary_if_the_cluster_file_turns_on_sealing() {
 #[tokio::test]
 async fn the_budget_for_outcomes_drains_while_the_log_is_idle() {
     on_local_set(async {
-        let (_three, nodes) = start(4).await;
+        let (_three, nodes) = start().await;
         let one = &nodes[0];
         // Two stored outcomes use up this budget for one second.
         act(one, set_limit(Limit::OutcomeBytes, 1024)).await;
@@ -183,7 +189,7 @@ async fn the_budget_for_outcomes_drains_while_the_log_is_idle() {
 #[tokio::test]
 async fn values_are_refused_only_while_no_majority_has_room() {
     on_local_set(async {
-        let (_three, [one, two, last]) = start(3).await;
+        let (_three, [one, two, last]) = start().await;
         let report = |node: &Node, low_on| {
             let host = HostStatus {
                 low_on,

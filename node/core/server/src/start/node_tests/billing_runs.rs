@@ -4,10 +4,9 @@ use ledger::Action;
 use serde_json::Value;
 
 use super::three_nodes::{
-    Three, act, asked, certified, edge, epoch, key, on_local_set, reached, stop, upsert, within,
+    Three, act, asked, certified, edge, epoch, on_local_set, reached, stop, upsert, within,
 };
 use crate::community::example::{self, EPOCHS, START, record, seal, sealed_values, value};
-use crate::gateway::sign_envelope;
 use crate::start::Node;
 
 async fn poll(node: &Node, request: &str) -> Value {
@@ -51,23 +50,8 @@ async fn recorded_invoices_outlast_corrections_and_restarts() {
             three.start(2, None).await,
             three.start(3, None).await,
         );
-        let not_after = act(&one, upsert("other", None, None)).await.now.plus(600_000);
+        act(&one, upsert("other", None, None)).await;
         let gateway = one.gateway();
-        let known = (1..=3).map(|node| {
-            (
-                node,
-                Action::KnowRules {
-                    node: u64::from(node),
-                    rules: ledger::state::rules_version::NEWEST,
-                },
-            )
-        });
-        for (signer, action) in known.chain([(101, Action::AdoptRules { rules: 3 })]) {
-            let envelope = sign_envelope(&key(signer), three.genesis.cluster(), [7; 16], not_after, action);
-            within("rules 3", gateway.submit_envelope(envelope))
-                .await
-                .expect("an answer");
-        }
         let layout = example::apply(&gateway.ledger().read(), &example::terms());
         archive(&one, layout.into_iter().chain(sealed_values(EPOCHS))).await;
 

@@ -2,6 +2,7 @@
 
 use ledger::log::entry::NEWEST;
 use ledger::model::contract::ppa::Replacement;
+use ledger::state::rules_version;
 use ledger::{Action, AssetId, MicroCurrency, Wh};
 
 use super::three_nodes::{Three, act, key, on_local_set, settle, stop, within};
@@ -22,7 +23,9 @@ fn actions() -> [Action; NEWEST as usize - 1] {
 
     [
         settle("roof", 7, 5),
-        Action::AdoptRules { rules: 5 },
+        Action::AdoptRules {
+            rules: rules_version::NEWEST,
+        },
         super::batches::batch(["a", "b"]),
         Action::Withdraw {
             action: settle("roof", 7, 5).digest(),
@@ -46,8 +49,7 @@ fn actions() -> [Action; NEWEST as usize - 1] {
 #[tokio::test]
 async fn a_restarted_majority_logs_an_action_of_each_entry_version() {
     on_local_set(async {
-        let mut three = Three::new("");
-        three.genesis = three.genesis.clone().with_rules(5);
+        let three = Three::new("");
         let all = [
             three.start(1, None).await,
             three.start(2, None).await,
@@ -107,7 +109,12 @@ async fn an_old_answer_refuses_new_rules_only_if_the_member_gives_no_newer_one()
             one.gateway().prober().assume_too_old(3);
             within(
                 "an answer",
-                one.gateway().submit(Action::AdoptRules { rules: 5 }, None),
+                one.gateway().submit(
+                    Action::AdoptRules {
+                        rules: rules_version::NEWEST,
+                    },
+                    None,
+                ),
             )
         };
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::Action;
+use ledger::state::rules_version::NEWEST;
 use phrases::{Says as _, phrase};
 use raft::FileDisk;
 
@@ -14,11 +15,14 @@ use crate::gateway::peer_protocol::{self, Request};
 use crate::gateway::sign_envelope;
 use crate::start::{Home, Node};
 
+/// The last rules without checkpoints.
+const OLD_RULES: u32 = ledger::checkpoint::RULES - 1;
+
 /// Such a checkpoint would raise every node's alarm.
 #[tokio::test]
 async fn no_peer_gets_a_checkpoint_logged_under_old_rules() {
     on_local_set(async {
-        let three = Three::new("");
+        let three = Three::new("").under(OLD_RULES);
         let nodes = [three.start(1, None).await, three.start(2, None).await];
         act(&nodes[0], upsert("pv", None, None)).await;
 
@@ -44,7 +48,7 @@ async fn no_peer_gets_a_checkpoint_logged_under_old_rules() {
 #[tokio::test]
 async fn the_certified_only_file_makes_a_node_under_old_rules_refuse_an_uncertified_snapshot() {
     on_local_set(async {
-        let three = Three::new("");
+        let three = Three::new("").under(OLD_RULES);
         let forges = ByzantineConfig {
             from: 0,
             what: Misbehaviour::NoCertificate,
@@ -60,17 +64,20 @@ async fn the_certified_only_file_makes_a_node_under_old_rules_refuse_an_uncertif
                 id,
                 Action::KnowRules {
                     node: u64::from(id),
-                    rules: 4,
+                    rules: NEWEST,
                 },
             )
         });
-        for (signer, action) in known.chain([(101, Action::AdoptRules { rules: 4 })]) {
+        for (signer, action) in known.chain([(101, Action::AdoptRules { rules: NEWEST })]) {
             let envelope = sign_envelope(&key(signer), three.genesis.cluster(), [7; 16], not_after, action);
             within("the adoption", forger.gateway().submit_envelope(envelope))
                 .await
                 .expect("an answer");
         }
-        reached("rules 4", || rules(&forger) == 4 && rules(&honest) == 4).await;
+        reached("the newest rules", || {
+            rules(&forger) == NEWEST && rules(&honest) == NEWEST
+        })
+        .await;
         for node in [&forger, &honest] {
             let replica = node.gateway().replica();
             let index = replica
@@ -101,10 +108,10 @@ async fn the_certified_only_file_makes_a_node_under_old_rules_refuse_an_uncertif
                 .any(|shown| shown.says(notice))
         };
         reached(notice, has_notice).await;
-        assert_eq!(rules(&lagging), 1);
+        assert_eq!(rules(&lagging), OLD_RULES);
 
         let honest = three.start(2, None).await;
-        reached("the honest node's state", || rules(&lagging) == 4).await;
+        reached("the honest node's state", || rules(&lagging) == NEWEST).await;
         stop([forger, honest, lagging]).await;
     })
     .await;

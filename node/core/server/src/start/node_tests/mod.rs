@@ -76,8 +76,8 @@ async fn three_nodes_certify_what_their_actors_recomputed() {
 #[tokio::test]
 async fn a_founder_reports_the_rules_of_its_genesis_before_applying_it() {
     on_local_set(async {
-        let mut three = Three::new("");
-        three.genesis = three.genesis.clone().with_rules(5);
+        // These are neither the rules of an empty ledger nor the newest, so only the genesis can have told.
+        let three = Three::new("").under(5);
         let alone = three.start(1, None).await;
 
         let (_, status) = asked(&edge(&alone), "/api/cluster/status").await;

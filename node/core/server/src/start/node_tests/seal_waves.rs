@@ -66,7 +66,7 @@ async fn act_as(signer: u8, nonce: u8, node: &Node, action: Action) {
 }
 
 #[tokio::test]
-async fn under_rules_6_a_backlog_takes_few_envelopes_and_passes_a_held_epoch() {
+async fn a_backlog_takes_few_envelopes_and_passes_a_held_epoch() {
     const ADMIN: u8 = 101;
     on_local_set(async {
         let three = Three::new("");
@@ -81,20 +81,12 @@ async fn under_rules_6_a_backlog_takes_few_envelopes_and_passes_a_held_epoch() {
         act(node, values(0..200)).await;
         act(node, settle("audited", 60, 5)).await;
 
-        for id in 1..=3 {
-            let known = Action::KnowRules {
-                node: u64::from(id),
-                rules: 6,
-            };
-            act_as(id, 1, node, known).await;
-        }
-        act_as(ADMIN, 1, node, Action::AdoptRules { rules: 6 }).await;
         let audit = Action::SetAuditRule {
             asset: "audited".parse().expect("an id"),
             approvals: 1,
             auditors: BTreeSet::from([PublicKey(key(50).verifying_key().to_bytes())]),
         };
-        act_as(ADMIN, 2, node, audit).await;
+        act_as(ADMIN, 1, node, audit).await;
 
         let mut events = node.backend().events().listen(None);
         let policy = SealPolicy {
@@ -102,7 +94,7 @@ async fn under_rules_6_a_backlog_takes_few_envelopes_and_passes_a_held_epoch() {
             grace_epochs: 0,
             correction_epochs: 100,
         };
-        act_as(ADMIN, 3, node, Action::SetSealPolicy { policy }).await;
+        act_as(ADMIN, 2, node, Action::SetSealPolicy { policy }).await;
         reached("all other seals", || unsealed(node) == [epoch(60)]).await;
 
         let mut epochs_per_envelope = Vec::new();

@@ -3,16 +3,17 @@
 use std::fs;
 use std::time::Duration;
 
+use ledger::state::rules_version::NEWEST;
 use phrases::{Says as _, phrase};
 
 use super::three_nodes::{Three, act, on_local_set, reached, settle, stop, within};
 
 #[tokio::test]
 async fn a_damaged_snapshot_is_taken_again_so_that_the_node_can_restart() {
-    for rules in [3, 5] {
+    // Under rules 3, a node takes its snapshots alone, without a certificate.
+    for rules in [3, NEWEST] {
         on_local_set(async {
-            let mut three = Three::new("");
-            three.genesis = three.genesis.clone().with_rules(rules);
+            let three = Three::new("").under(rules);
             let one = three.start(1, None).await;
             let two = three.start(2, None).await;
             let gateway = one.gateway().clone();

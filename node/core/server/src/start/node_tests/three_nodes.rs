@@ -11,9 +11,7 @@ use ed25519_dalek::SigningKey;
 use ledger::log::entry::NEWEST;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
-use ledger::{
-    Action, AssetId, Epoch, Genesis, GramsCo2, Ledger, MicroCurrency, PublicKey, Settlement, Timestamp, Wh,
-};
+use ledger::{Action, AssetId, Epoch, Genesis, GramsCo2, Ledger, MicroCurrency, Settlement, Timestamp, Wh};
 use parking_lot::{Mutex, RwLock};
 use raft::{BoxFuture, BoxStream, FileDisk, Listener, Network};
 use tokio::sync::mpsc;
@@ -23,6 +21,7 @@ use crate::base::seams::{Clock, Seams, SystemClock, SystemEntropy};
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::Receipt;
 use crate::start::{Home, Node, NodeConfig, NodeOptions, start};
+use crate::testing::Founders;
 
 /// An in-memory network whose connections are pairs of pipes and whose addresses are names.
 #[derive(Clone, Default)]
@@ -104,10 +103,6 @@ pub(super) fn key(n: u8) -> SigningKey {
     SigningKey::from_bytes(&[n; 32])
 }
 
-fn public(key: &SigningKey) -> PublicKey {
-    PublicKey(key.verifying_key().to_bytes())
-}
-
 impl Three {
     pub(super) fn new(more: &str) -> Self {
         let nodes: String = (1..=3)
@@ -116,20 +111,28 @@ impl Three {
             })
             .collect();
         let text = format!("epoch_ms = 900000\ndevelopment = true\n{nodes}{more}");
+        let founders = Founders {
+            nodes: 3,
+            admin: 101,
+            gateway: 100,
+        };
         Three {
             dir: tempfile::tempdir().expect("a directory"),
             network: MemoryNetwork::default(),
             config: Cluster::parse("test", &text).expect("a cluster file"),
             clocks: Default::default(),
             genesis: Genesis {
-                salt: [9; 32],
                 created: SystemClock.now(),
-                epoch_ms: 900_000,
-                nodes: (1..=3).map(|id| (u64::from(id), public(&key(id)))).collect(),
-                admins: vec![public(&key(101))],
-                gateways: vec![public(&key(100))],
-                development: true,
+                ..founders.genesis()
             },
+        }
+    }
+
+    /// For a test that is about older rules.
+    pub(super) fn under(self, rules: u32) -> Self {
+        Three {
+            genesis: self.genesis.with_rules(rules),
+            ..self
         }
     }
 

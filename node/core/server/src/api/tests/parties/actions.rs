@@ -249,10 +249,23 @@ fn values_and_seals() -> Vec<(Action, Expected)> {
             ),
         ),
         (seal(OPEN), BY_OPERATOR),
-        (seal_range(OPEN), (&[(&[OperatorOfAll], "done")], "missing_role")),
+        (
+            seal_range(OPEN),
+            (
+                &[(&[OperatorOfAll], "done"), (&[Node], "not_due")],
+                "missing_role",
+            ),
+        ),
         (
             seal_range(NOW),
-            (&[(&[OperatorOfAll], "epoch_not_ended")], "missing_role"),
+            (
+                &[(&[OperatorOfAll], "epoch_not_ended"), (&[Node], "not_due")],
+                "missing_role",
+            ),
+        ),
+        (
+            seal_range(NOW - 10),
+            (&[(&[OperatorOfAll, Node], "done")], "missing_role"),
         ),
         (seal(NOW), (&[(OPERATORS, "epoch_not_ended")], "missing_role")),
         (
@@ -344,7 +357,7 @@ fn administration() -> Vec<(Action, Expected)> {
                 "not_admin",
             ),
         ),
-        (Action::AdoptRules { rules: 2 }, BY_ADMINS),
+        (Action::AdoptRules { rules: NEWEST }, BY_ADMINS),
         (
             Action::RegisterNode {
                 node: 2,
@@ -356,7 +369,10 @@ fn administration() -> Vec<(Action, Expected)> {
         (Action::PromoteNode { node: NODE }, BY_ADMINS),
         (Action::RevokeNode { node: NODE }, BY_ADMINS),
         (
-            Action::KnowRules { node: NODE, rules: 2 },
+            Action::KnowRules {
+                node: NODE,
+                rules: NEWEST,
+            },
             (
                 &[(&[Node], "done"), (&[Listed, Stranger], "unknown_signer")],
                 "bad_signature",

@@ -197,8 +197,6 @@ fn a_backdated_rival_is_a_cause_only_once_the_buyer_has_signed_it() {
 #[test]
 fn a_buyer_who_consents_to_a_rivals_confirmation_cannot_check_a_guess_of_its_price() {
     let client = cluster(None);
-    client.must(&Node.key(), Action::KnowRules { node: NODE, rules: 6 });
-    client.by_admins(Action::AdoptRules { rules: 6 });
     let offered = terms("rival", SELLER, RIVAL, FUTURE + 1);
     client.must(&Operator.key(), propose(offered.clone()));
 

@@ -140,7 +140,7 @@ impl World {
         let client = if self.has_own_keys {
             Client::joint()
         } else {
-            Client::newest()
+            Client::new()
         };
         if self.has_own_keys {
             let policy = SealPolicy {

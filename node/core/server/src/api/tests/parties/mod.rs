@@ -23,9 +23,10 @@ use ed25519_dalek::SigningKey;
 use ledger::base::canonical::Canonical as _;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
+use ledger::state::rules_version::NEWEST;
 use ledger::{
     Action, AssetId, Body, Envelope, Epoch, Genesis, GramsCo2, Grant, MicroCurrency, Outcome, PublicKey,
-    Role, SealPolicy, Settlement, Timestamp, Wh,
+    Role, SealPolicy, Settlement, Wh,
 };
 use serde_json::Value;
 
@@ -288,16 +289,14 @@ impl Client {
     fn joint() -> Client {
         let client = Client::unfounded();
         let genesis = Genesis {
-            salt: [1; 32],
-            created: Timestamp::new(BEGUN).expect("in range"),
-            epoch_ms: EPOCH_MS,
             nodes: vec![(NODE, Node.public())],
             admins: vec![Admin.public(), public(&key(2)), public(&key(3))],
             gateways: Vec::new(),
             development: false,
+            ..super::genesis()
         };
         client.solo.state.lock().index = 100;
-        client.solo.apply(Body::founding(genesis.jointly(5)));
+        client.solo.apply(Body::founding(genesis.jointly(NEWEST)));
         client.grant_roles();
         client.create_assets();
         client.book_values();

@@ -115,7 +115,9 @@ fn shown_to(client: &Client, action: &str, body: &Value, field: &str) -> Vec<Act
 fn pending_actions_are_shown_only_to_those_concerned() {
     let client = Client::joint();
     let late = settle("coop/roof", 5, 9);
-    client.must(&Metering.key(), late.clone());
+    let Outcome::Pending { action: alias, .. } = client.must(&Metering.key(), late.clone()) else {
+        panic!("the value is older than the correction window");
+    };
     client.by_admins(Action::SetAuditRule {
         asset: id("coop/house"),
         approvals: 1,
@@ -124,7 +126,9 @@ fn pending_actions_are_shown_only_to_those_concerned() {
     client.must(&Metering.key(), settle("coop/house", OPEN, 1));
     let shown = |body: Value, field| shown_to(&client, "access.pending", &body, field);
     let concerned = [Operator, Metering, OperatorOfAll, Counterparty, Admin];
-    assert_eq!(shown(json!({ "digest": late.digest() }), "actions"), concerned);
+    assert_eq!(shown(json!({ "digest": alias }), "actions"), concerned);
+    // The plain digest would confirm a guess of the value.
+    assert_eq!(shown(json!({ "digest": late.digest() }), "actions"), []);
     assert_eq!(
         shown(json!({ "key": Counterparty.public() }), "actions"),
         concerned
