@@ -27,18 +27,23 @@ fn write(file: &Path, rest: &[&str]) -> String {
 }
 
 #[test]
-fn edits_are_shown_and_applied_once_the_cluster_has_rules_3() {
+fn a_community_is_applied_only_once_the_cluster_has_rules_3() {
     let cluster = Plan::nodes(1).rules(2).start();
     cluster.wait_until_rules_are_known();
+    let file = write(&cluster.path("c.toml"), &[STREET]);
+    let apply = || cluster.cli(&["community", "apply", &file]);
+    assert_says(apply(), 1, &[phrase!("needs rules 3"), "rules adopt 6"]);
+
+    cluster.adopt_rules(3);
+    assert_says(apply(), 0, &[phrase!("Applied")]);
+}
+
+#[test]
+fn edits_are_shown_and_applied() {
+    let cluster = Plan::nodes(1).start();
     let run = |command: &str, rest: &[&str]| {
         cluster.cli(&["community", command, &write(&cluster.path("c.toml"), rest)])
     };
-    assert_says(
-        run("apply", &[STREET]),
-        1,
-        &[phrase!("needs rules 3"), "rules adopt 6"],
-    );
-    cluster.adopt_rules(3);
     assert_says(
         run("plan", &[STREET]),
         0,
@@ -77,7 +82,7 @@ fn edits_are_shown_and_applied_once_the_cluster_has_rules_3() {
 #[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_apply_outlasts_the_leader() {
-    let mut cluster = Plan::nodes(3).rules(3).start();
+    let mut cluster = Plan::nodes(3).start();
     // Each end of a membership is an action of its own.
     let members: Vec<_> = (0..600)
         .map(|id| format!("[[member]]\nname = 'm{id}'\nuntil = '2025-01-01'\n"))

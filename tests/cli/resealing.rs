@@ -74,7 +74,18 @@ fn await_amount(cluster: &Cluster, asset: &str, amount: &str) {
 #[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_nodes_reseal_archived_epochs_also_after_a_restart() {
-    let mut cluster = Plan::nodes(1).rules(2).options(ARCHIVE).start();
+    reseal_after_a_restart(Plan::nodes(1));
+}
+
+/// These snapshots don't record which epochs await a reseal, so the leader rereads its archive.
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_under_rules_2_a_restarted_leader_finds_the_archived_epochs_to_reseal() {
+    reseal_after_a_restart(Plan::nodes(1).rules(2));
+}
+
+fn reseal_after_a_restart(plan: Plan) {
+    let mut cluster = plan.options(ARCHIVE).start();
     book_values(&cluster);
     assert_says(on_day(&cluster, &["seal"]), 0, &[phrase!("70 of 96 epochs")]);
     wait_archived(&cluster, 1, "statements");

@@ -1,6 +1,6 @@
 //! `gridseal study`, as a first-time user runs it.
 
-use crate::common::{Output, Plan, gridseal};
+use crate::common::{Cluster, Output, Plan, gridseal};
 use phrases::{Says as _, phrase};
 use serde_json::json;
 
@@ -122,18 +122,38 @@ fn an_example_becomes_a_community_of_ones_own_and_its_report() {
 #[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
-    let cluster = Plan::nodes(3).rules(1).start();
-    let place = |name: &str| cluster.path(name).display().to_string();
-    std::fs::write(place("neighbours.toml"), NEIGHBOURS).expect("written");
-    std::fs::write(place("meters.csv"), neighbours()).expect("written");
-    let certify = |options: &[&str]| {
-        let (file, cluster_file) = (place("neighbours.toml"), cluster.file());
-        gridseal(&[&["study", &file, "--certify", &cluster_file], options].concat())
-    };
+    certify_neighbours(&Plan::nodes(3).start());
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_study_is_certified_from_rules_2_on() {
+    let cluster = Plan::nodes(1).rules(1).start();
     cluster.wait_until_rules_are_known();
-    let Output { code, stderr, .. } = certify(&[]);
+    write_neighbours(&cluster);
+    let Output { code, stderr, .. } = certify_on(&cluster, &[]);
     assert!(code == 1 && stderr.contains("rules adopt 6"), "{stderr}");
+
     cluster.adopt_rules(2);
+    certify_neighbours(&cluster);
+}
+
+fn write_neighbours(cluster: &Cluster) {
+    std::fs::write(cluster.path("neighbours.toml"), NEIGHBOURS).expect("written");
+    std::fs::write(cluster.path("meters.csv"), neighbours()).expect("written");
+}
+
+fn certify_on(cluster: &Cluster, options: &[&str]) -> Output {
+    let file = cluster.path("neighbours.toml").display().to_string();
+    gridseal(&[&["study", &file, "--certify", &cluster.file()], options].concat())
+}
+
+/// Certifies the study, corrects it and verifies it.
+fn certify_neighbours(cluster: &Cluster) {
+    let place = |name: &str| cluster.path(name).display().to_string();
+    let certify = |options: &[&str]| certify_on(cluster, options);
+    write_neighbours(cluster);
+
     // Contracts of somebody else make those of the study younger.
     for number in 0..3 {
         let other = json!({"contractId": format!("other {number}"), "assetId": "shop", "partnerId": "café", "direction": "to", "energy": 5});

@@ -19,8 +19,18 @@ struct Summary {
 }
 
 #[test]
+fn under_rules_1_an_import_is_refused_until_the_advised_rules_are_adopted() {
+    let node = Node(Plan::nodes(1).rules(1).start());
+    let Output { code, stderr, .. } = node.run(&[], &[DAY]);
+    assert!(code == 1 && stderr.contains("rules adopt 2"), "{stderr}");
+
+    node.0.adopt_rules(2);
+    assert_eq!(node.import(&["--seal"], &[DAY]).counts, Counts::only_new(2));
+}
+
+#[test]
 fn a_file_counts_once_and_better_values_correct() {
-    let cluster = Plan::nodes(1).rules(1).start();
+    let cluster = Plan::nodes(1).start();
     let import = |text: &str, options: &[&str]| {
         let file = cluster.path("day.csv");
         std::fs::write(&file, text).expect("written");
@@ -29,9 +39,6 @@ fn a_file_counts_once_and_better_values_correct() {
         arguments.push(file.to_str().expect("a name"));
         cluster.cli(&arguments)
     };
-    let Output { code, stderr, .. } = import(DAY, &[]);
-    assert!(code == 1 && stderr.contains("rules adopt 2"), "{stderr}");
-    cluster.adopt_rules(2);
 
     let summary = |output: Output| -> Summary {
         assert_eq!(output.code, 0, "{}", output.stderr);

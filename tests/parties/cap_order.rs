@@ -87,6 +87,7 @@ fn book_and_seal(party: &Party, key: &SigningKey, pair: &str, epoch: Epoch, fed_
     }
 }
 
+/// Only a cap from before rules 6 depends on the order of sealing.
 #[test]
 fn its_two_parties_learn_the_order_of_a_cap_and_a_rival_only_whom_to_ask() {
     let mut parties = Parties::found_under(5);
