@@ -1,4 +1,4 @@
-//! Measures the speedup from adding a hashing actor on a single node, under rules 1 and 2.
+//! Measures the speedup from adding a hashing actor on a single node.
 //!
 //! The ledger seals an epoch first. The balancing actor then recomputes it, and hashing actors help with the
 //! digests. So the time from the request until the block is certified is split where the node reports the
@@ -36,7 +36,8 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     let population = Population::grid(METERS, METERS);
     let mut rows = Vec::new();
     let mut words = Vec::new();
-    for (rules, actors) in [(1, 1), (1, 2), (2, 1), (2, 2)] {
+    let rules = setup.rules;
+    for actors in [1, 2] {
         let layout = Layout {
             keeps_log: false,
             nodes: 1,
