@@ -26,7 +26,6 @@ title = "An agent"
 nodes = 3
 clients = 0
 duration = "15s"
-rules = 1
 settings = "drawn"
 workload = {{ settle = 50, seal = 10, seal_epoch = 15, correct = 7, trade = 8, read = 12, approve = 4, crowd = 3, blunder = 2 }}
 expect = ["breaks program"]
