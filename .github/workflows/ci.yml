@@ -13,8 +13,11 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install 1.100 --profile minimal --component rustfmt,clippy && rustup default 1.100
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - run: .ci/run
   release:
     if: github.ref_type == 'tag' || github.event_name == 'workflow_dispatch'
@@ -25,14 +28,18 @@ jobs:
       matrix:
         stage: [package, sim, planted, newcomer]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The upgrade rehearsal builds the last release from the history.
           fetch-depth: 0
       - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
+      - if: matrix.stage == 'sim'
+        uses: actions/setup-node@v7
+        with:
+          node-version: 26
       - run: .ci/release ${{ matrix.stage }}
       - if: matrix.stage == 'package'
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: packages-x86_64
           path: target/package/gridseal-*
@@ -43,10 +50,10 @@ jobs:
     runs-on: ubuntu-24.04-arm
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - run: .ci/package && .ci/installed
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: packages-aarch64
           path: target/package/gridseal-*
@@ -56,7 +63,7 @@ jobs:
     runs-on: macos-15
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - run: cargo install --locked --path .
       - name: Run the demonstration and verify its proof
@@ -72,10 +79,11 @@ jobs:
   deny:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - uses: EmbarkStudios/cargo-deny-action@v2
         with:
           rust-version: "1.100"
+          arguments: --workspace
   publish:
     if: github.event_name == 'push' && startsWith(github.ref, 'refs/tags/v')
     needs: [run, release, arm, deny]
@@ -87,7 +95,7 @@ jobs:
       GH_REPO: ${{ github.repository }}
       TAG: ${{ github.ref_name }}
     steps:
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           pattern: packages-*
           merge-multiple: true
