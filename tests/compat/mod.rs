@@ -34,6 +34,9 @@
 //!   `invoice.sh`.
 //! - `accepted.tar.gz`: a node with a time zone, its bills, invoices and study results with accepted causes,
 //!   and the keys of a cluster that has never run. Made by `accepted.sh`.
+//! - `recovery.tar.gz`: two parties, a backup, and a request to recover from it, before and after the second
+//!   admin has signed. Made by `recovery.sh`.
+//! - `https.tar.gz`: the keys, the `https.key` and the certificate of one operator's node. Made by `https.sh`.
 //! - `simulator.tar.gz`: a scenario whose program calls `/sim/site` and `/sim/exchange`, and the responses.
 //!   Made by `simulator.sh`.
 //! - `backing.tar.gz`: a node and bills with imbalance that only rules 4 charge. Made once, by `backing.sh`.
@@ -66,10 +69,12 @@ mod differences;
 mod documents;
 mod forward;
 mod generate;
+mod https;
 mod imported;
 mod market;
 mod parties;
 mod recording;
+mod recovery;
 mod resend;
 mod rust_client;
 mod send;

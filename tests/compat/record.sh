@@ -8,7 +8,7 @@ fixture=tests/compat/recordings/$1
 mkdir -p "$fixture"
 
 KEEP=$1 cargo test --workspace --test tests compat::keep_data -- --ignored
-for script in parties community market forward resend unfinished cleared compact invoice accepted simulator; do
+for script in parties community market forward resend unfinished cleared compact invoice accepted recovery https simulator; do
     "tests/compat/$script.sh" "${GRIDSEAL_BINARY:-target/debug/gridseal}" "$fixture"
 done
 if [[ $1 =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]]; then
