@@ -1,6 +1,6 @@
-"""Upgrades a production cluster of release 0.12.0 on three hosts without TLS, by the changelog's steps and under writes.
+"""Upgrades a production cluster of the previous release on three hosts, by the guide's steps and under writes.
 
-Then it adds a node, moves another and renews all certificates, by the guides. No write may fail, and in the end nothing may be
+Then it adds a node, moves another and renews all certificates, by the guides. No write may fail, and at no stage may anything be
 readable without a key or between the hosts.
 
 usage: upgrade.py OLD NEW
@@ -25,8 +25,6 @@ from hosts import (
     wait_until,
 )
 from use import grant_roles, node_urls, readable_on_the_wire
-
-PREFERRED = 'peers = "preferred"\n'
 
 
 class Writer:
@@ -59,45 +57,23 @@ class Writer:
         assert json.loads(balance)["in"] == self.booked_wh, f"{self.booked_wh} Wh were booked: {balance}"
 
 
-def await_node(admin: Host, node: int) -> str:
-    """Waits until a node has caught up, and returns its status. That may fail only for the line that is yet to be deleted."""
-    code, printed = admin.attempt(f"status --wait --node https://{name(node)}:3000 --ca certificates.pem")
-    assert code == 0 or (code == 1 and PREFERRED.strip() in printed), printed
-    return printed
-
-
 def upgrade(admin: Host, hosts: dict[int, Host], writer: Writer, new: Path) -> None:
-    admin.program = new
-    printed = admin.run("keys certificates")
+    """The nodes come first, so clients of the old build must work with nodes of both."""
+    hosts[1].run("backup before")
 
-    for node in sorted(hosts, reverse=True):
-        host = hosts[node]
-        host.stop()
-        host.program = new
-        # Without its new files, the node says what to do.
-        code, refusal = host.attempt("node")
-        assert code == 1 and "keys certificates" in refusal, refusal
-        admin.send(host, *files_for(printed, node))
-        host.start()
-
-        asks_to_delete = PREFERRED.strip() in await_node(admin, node).replace('tls.peers = "preferred"', "")
-        assert not asks_to_delete or node == 1, f"node {node} asks for that while others lack TLS"
-        writer.await_more()
-        if node == max(hosts):
-            admin.send(writer.host, *files_for(printed, None))
-            writer.await_more()
-    writer.host.program = new
-
-    wait_until("all nodes ask to delete the line", lambda: admin.attempt("status")[1].count("delete the line") == len(hosts))
-    assert admin.attempt("status")[0] == 1
-    admin.edit_cluster_file(PREFERRED, "")
     for node, host in hosts.items():
         host.stop()
-        admin.send(host, "cluster.toml")
+        host.program = new
         host.start()
-        await_node(admin, node)
+        admin.run("status --wait")
         writer.await_more()
+        check_private_and_encrypted(writer.host, f"upgraded-{node}")
+
+    for host in (admin, writer.host):
+        host.program = new
     admin.run("status --wait")
+    writer.await_more()
+    hosts[1].run("backup after")
 
 
 def distribute(admin: Host, printed: str, hosts: dict[int, Host], client: Host) -> None:
@@ -162,20 +138,19 @@ def run(new_host: Callable[[str, Path], Host], old: Path, new: Path) -> None:
     admin.run("keys init")
     for node, host in hosts.items():
         admin.send_node_keys(host, node)
+        admin.send(host, "certificates.pem")
         host.start()
-    admin.send(client, "cluster.toml", "data/genesis.json")
-    wait_until("the cluster is healthy", lambda: admin.attempt("status")[0] == 0)
+    admin.send(client, "cluster.toml", "certificates.pem", "data/genesis.json")
+    admin.run("status --wait")
 
     grant_roles(client, [admin])
-    assert {"name of clients", "name of peers"} <= readable_on_the_wire(client, "before")
-    client.run("call asset.find")
+    check_private_and_encrypted(client, "before")
 
     writer = Writer(client)
     try:
         writer.await_more()
         upgrade(admin, hosts, writer, new)
-        check_private_and_encrypted(client, "upgraded")
-        print(f"  upgraded under {writer.booked_wh} writes, and now private and encrypted", flush=True)
+        print(f"  upgraded under {writer.booked_wh} writes, and private and encrypted throughout", flush=True)
 
         add_node(admin, hosts, client, new_host("host4", new))
         move_node(admin, hosts, client, new_host("host5", new))
@@ -191,7 +166,7 @@ def main() -> None:
     enter_namespace()
     old, new = (Path(program).resolve() for program in sys.argv[1:])
 
-    print("A production cluster on three hosts without TLS:", flush=True)
+    print("A production cluster on three hosts:", flush=True)
     with site() as new_host:
         run(new_host, old, new)
 

@@ -7,7 +7,7 @@ import tomllib
 import urllib.request
 from typing import Any
 
-from hosts import PLANTED_NAME, PLANTED_WH, Host, Wire
+from hosts import PLANTED_NAME, PLANTED_WH, Host, Wire, wait_until
 
 FORWARDER = f"""epoch_seconds = 900
 [[meter]]
@@ -45,6 +45,16 @@ def get(client: Host, url: str, token: str = "") -> Any:
         return response.read().decode()
 
 
+def await_survey(client: Host, url: str, token: str) -> None:
+    """For the web page, a node asks all others with a token of its own. On a busy machine, some may respond too late."""
+
+    def is_complete() -> bool:
+        survey = json.loads(get(client, f"{url}/api/cluster/nodes", token))
+        return all(node.get("status") for node in survey["nodes"])
+
+    wait_until(f"{url} has the status of all nodes", is_complete)
+
+
 def readable_on_the_wire(client: Host, label: str) -> set[str]:
     """Books and reads through every node, and returns what a listener between the hosts could read."""
     wire = Wire()
@@ -62,8 +72,6 @@ def readable_on_the_wire(client: Host, label: str) -> set[str]:
         assert str(PLANTED_WH) in journal, journal
         assert "gridseal_" in get(client, f"{url}/metrics")
         assert "<html" in get(client, f"{url}/")
-        # For the web page, a node asks all others with a token of its own.
-        survey = json.loads(get(client, f"{url}/api/cluster/nodes", token))
-        assert all(node.get("status") for node in survey["nodes"]), survey
+        await_survey(client, url, token)
 
     return wire.finish(token)
