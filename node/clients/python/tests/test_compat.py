@@ -458,8 +458,20 @@ def causes_and_deliveries(folder):
     }
 
 
+def stale_trades(folder):
+    terms = {"trades": lambda _quarter: [("roof", "shop", 100, 0.1)]}
+    saved = gridseal.Study(PAIR | terms, {"net": gridseal.Frame(NET[:3], unit="Wh")}).save(folder)
+    changed = gridseal.Study(saved).config | {"tariff": [{"name": "standard", "buy": "31 ct", "sell": "6 ct"}]}
+    with pytest.raises(gridseal.StudyError):
+        gridseal.study(changed, folder=folder)
+    with pytest.warns(gridseal.StudyWarning):
+        accepted = gridseal.study(changed | {"accept": ["stale-trades"]}, folder=folder)
+    return {"bills": accepted.members["bill"].tolist()}
+
+
 PROGRAMS = [interface, studies, agents, client, frames, mechanisms, sweeps, episodes]
 PROGRAMS += [trading, backtests, policies, contracts, islands, simulations, swept_scenarios, causes_and_deliveries]
+PROGRAMS += [stale_trades]
 
 
 def assert_unchanged(recorded, current, path):
