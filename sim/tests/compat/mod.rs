@@ -137,3 +137,29 @@ fn a_sweep_of_a_trade_keeps_its_columns() {
         );
     }
 }
+
+#[test]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn results_keep_their_documented_fields() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let mut result = Value::Null;
+    for line in lines("json-fields.txt") {
+        let words = Vec::from_iter(line.split_whitespace());
+        let [first, second, rest @ ..] = words.as_slice() else {
+            panic!("not understood: {line}");
+        };
+
+        if line.starts_with(' ') {
+            let object = result.pointer(first.trim_end_matches('/')).expect(&line);
+            for field in &words[1..] {
+                assert!(object.get(field).is_some(), "{first} has no {field}: {object}");
+            }
+        } else {
+            let scenario = Path::new(BASELINE).join(second);
+            let mut command = simulator(dir.path());
+            let output = command.arg(first).arg(scenario).args(rest).output();
+            let Output { stdout, stderr, .. } = output.expect("the simulator runs");
+            result = serde_json::from_slice(&stdout).expect(&String::from_utf8_lossy(&stderr));
+        }
+    }
+}
