@@ -4,6 +4,7 @@
 use ledger::base::units::{Epoch, GramsCo2, MAX_FIGURE, MAX_SETTLEMENT, MicroCurrency, Wh};
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, AssetId, ContractId, NewContract, PublicKey, ROOT, Settlement};
 
 use crate::rng::Rng;
@@ -32,7 +33,7 @@ impl ActionGenerator {
         let extreme = rng.chance(15);
         let dealer = rng.chance(15);
         ActionGenerator {
-            rules: 1,
+            rules: NEWEST,
             assets: 3 + if extreme { 0 } else { rng.below(10) },
             // With twelve epochs, few assets report in each, so most downstream assets have no statements.
             epochs: if rng.chance(20) { 12 } else { 1 + rng.below(3) },
@@ -47,7 +48,7 @@ impl ActionGenerator {
     /// A generator for a community of `assets` assets over three epochs, without audits or extreme figures.
     pub(crate) fn community(assets: u64) -> ActionGenerator {
         ActionGenerator {
-            rules: 1,
+            rules: NEWEST,
             assets,
             epochs: 3,
             contracts: 12,

@@ -7,8 +7,8 @@ use ledger::model::contract::{Change, Delivery, Status};
 use ledger::{Action, AssetUpsert, Body, Genesis, Limit, Role};
 
 use crate::actions::ActionGenerator;
-use crate::cluster::{ADMIN, genesis, key};
-use crate::log::Log;
+use crate::cluster::{ADMIN, key};
+use crate::log::{Log, genesis_of};
 use crate::parties::{OPERATORS, Parties, asset, epoch, grant};
 use crate::rng::Rng;
 
@@ -30,12 +30,13 @@ impl Log {
         let assets = 5 + rng.below(4);
         let genesis = Genesis {
             epoch_ms: EPOCH_MS,
-            ..genesis(3)
+            ..genesis_of(seed)
         };
         let log = Log::new(genesis, rng, ActionGenerator::community(assets));
         let mut parties = Parties::new(log, assets, EPOCH_MS);
         parties.open_markets();
-        // Rules 5 come never, at once, while orders are open, or between an epoch's seal and its corrections.
+        // After rules 4, rules 5 come never, at once, while orders are open, or between an epoch's seal and
+        // its corrections.
         let rules_5_at = [None, Some(0), Some(0), Some(steps / 2), Some(steps * 5 / 4)][(seed % 5) as usize];
         for step in 0..steps * 3 / 2 {
             if rules_5_at == Some(step) {
@@ -86,7 +87,7 @@ impl Parties {
         self.log.adopt();
         self.set_up_assets();
         if self.log.rng.chance(10) {
-            // An epoch keeps rules 2, which refuse markets.
+            // Under rules 2, this leaves an epoch that takes no orders.
             let actions = vec![self.log.values(), self.log.seal_epoch(), self.market_change()];
             self.log.submit(actions);
         }

@@ -5,6 +5,7 @@ use ed25519_dalek::{Signer, SigningKey};
 use ledger::base::units::Timestamp;
 use ledger::log::block::{Attestation, Header};
 use ledger::log::envelope::signing_bytes;
+use ledger::state::rules_version::NEWEST;
 use ledger::{
     Action, Applied, Body, Entry, Envelope, Event, Genesis, Ledger, NodeId, Outcome, PublicKey, Signature,
     Statement,
@@ -30,8 +31,13 @@ pub fn node_key(node: NodeId) -> SigningKey {
     key(100 + u8::try_from(node).expect("tests have few nodes"))
 }
 
-/// The genesis of a development cluster with nodes `1..=n`.
+/// The genesis of a development cluster with nodes `1..=n`, which names the newest rules.
 pub fn genesis(n: u64) -> Genesis {
+    genesis_without_rules(n).with_rules(NEWEST)
+}
+
+/// The same genesis as the first releases wrote it. It names no rules, which means rules 1.
+pub fn genesis_without_rules(n: u64) -> Genesis {
     Genesis {
         salt: [7; 32],
         created: Timestamp::ZERO,
@@ -61,8 +67,12 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Creates a cluster with this genesis. Unless it is jointly founded, it has rules 1 until it
-    /// [adopts](Cluster::adopt) others.
+    /// Founds a cluster of three nodes under the newest rules.
+    pub fn newest() -> Cluster {
+        Cluster::begun(genesis(3))
+    }
+
+    /// Founds a cluster under the rules that this genesis names.
     pub fn begun(genesis: Genesis) -> Cluster {
         let mut cluster = Cluster {
             ledger: Ledger::new(),
@@ -72,21 +82,18 @@ impl Cluster {
             booked: Vec::new(),
             log: Vec::new(),
         };
-        cluster.apply(if genesis.is_joint() {
-            Body::founding(genesis)
-        } else {
-            Body::Genesis { genesis }
-        });
+        cluster.apply(Body::founding(genesis));
         cluster
     }
 
-    /// Creates a cluster of three nodes under this version of the rules.
+    /// Founds a cluster of three nodes under these rules, for a test that is about them. The cluster's id
+    /// depends on them.
     pub fn with_rules(rules: u32) -> Cluster {
-        let mut cluster = Cluster::begun(genesis(3));
-        if rules != cluster.ledger.rules() {
-            cluster.adopt(rules);
-        }
-        assert_eq!(cluster.ledger.rules(), rules, "they are adopted");
+        let cluster = Cluster::begun(match rules {
+            1 => genesis_without_rules(3),
+            _ => genesis(3).with_rules(rules),
+        });
+        assert_eq!(cluster.ledger.rules(), rules, "this build knows them");
         cluster
     }
 

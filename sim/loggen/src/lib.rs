@@ -5,6 +5,9 @@
 //! run use these logs to reach states that are rare in a cluster: voters that change while a signature is in
 //! flight, a late approval, or an epoch that is loaded for a batch that is then refused.
 //!
+//! Most logs are founded under the newest rules. The others begin under older rules and may adopt newer ones,
+//! as the logs of existing clusters do.
+//!
 //! This crate doesn't check results; the oracle does.
 
 mod actions;

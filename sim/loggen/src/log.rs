@@ -6,10 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use checkers::oracle::comparison::Payload;
 use ledger::base::units::Epoch;
 use ledger::model::roster::{Row, roster_id};
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, AssetId, Body, Digest, Entry, Envelope, EpochRange, Genesis, ROOT, RosterBatch};
 
 use crate::actions::ActionGenerator;
-use crate::cluster::{ADMIN, Cluster, GATEWAY, attestation, genesis, key, node_key, public, sign};
+use crate::cluster::{
+    ADMIN, Cluster, GATEWAY, attestation, genesis, genesis_without_rules, key, node_key, public, sign,
+};
 use crate::rng::Rng;
 
 /// The seeds of the auditors' keys. Scripts call the auditors `a1` to `a3`.
@@ -47,11 +50,11 @@ impl Log {
         let generator = ActionGenerator::draw(&mut rng, AUDITORS.map(|auditor| public(&key(auditor))).into());
         let genesis = Genesis {
             development: rng.chance(70),
-            ..genesis(3)
+            ..genesis_of(seed)
         };
         let mut log = Log::new(genesis, rng, generator);
-        // Some logs don't adopt rules 2, some adopt them at the start, and some after much has been booked
-        // and sealed.
+        // Of the logs that begin under rules 1, some don't adopt rules 2, some adopt them at the start, and
+        // some after much has been booked and sealed.
         let rules_2_at = log.rng.pick(&[None, Some(0), Some(entries / 3)]);
         // Half of each kind adopt rules 3 or later.
         let rules_3_at = log
@@ -77,7 +80,8 @@ impl Log {
         })
     }
 
-    pub(crate) fn new(genesis: Genesis, rng: Rng, generator: ActionGenerator) -> Log {
+    pub(crate) fn new(genesis: Genesis, rng: Rng, mut generator: ActionGenerator) -> Log {
+        generator.rules = genesis.founding_rules();
         Log {
             entries: BTreeMap::new(),
             cluster: Cluster::begun(genesis),
@@ -91,7 +95,12 @@ impl Log {
         self.adopt_rules(2);
     }
 
+    /// Adopts these rules, unless later ones are in force.
     pub(crate) fn adopt_rules(&mut self, rules: u32) {
+        if self.cluster.ledger.rules() > rules {
+            return;
+        }
+
         self.cluster.adopt(rules);
         self.generator.rules = self.cluster.ledger.rules();
     }
@@ -332,12 +341,22 @@ impl Log {
     }
 }
 
+/// The genesis of the log of this seed. Four of seven name the newest rules, and the others none.
+pub(crate) fn genesis_of(seed: u64) -> Genesis {
+    // No other choice depends on the seed's remainder by seven, so each occurs with both kinds.
+    if seed % 7 < 4 {
+        genesis(3)
+    } else {
+        genesis_without_rules(3)
+    }
+}
+
 /// The rules, from 3 on, that the log of this seed adopts.
 pub(crate) fn later_rules(seed: u64) -> u32 {
     match seed % 6 {
         0 | 3 => 3,
         1 => 4,
         2 => 5,
-        _ => 6,
+        _ => NEWEST,
     }
 }

@@ -7,8 +7,7 @@ use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::{Action, Genesis};
 
 use crate::actions::ActionGenerator;
-use crate::cluster::genesis;
-use crate::log::{Log, later_rules};
+use crate::log::{Log, genesis_of, later_rules};
 use crate::rng::Rng;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -27,7 +26,7 @@ impl Log {
         let assets = 5 + rng.below(4);
         let genesis = Genesis {
             epoch_ms,
-            ..genesis(3)
+            ..genesis_of(seed)
         };
         let mut log = Log::new(genesis, rng, ActionGenerator::community(assets));
         // With 20,000, a reading at the ledger's time is too many epochs after a reading in the epochs in

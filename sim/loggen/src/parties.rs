@@ -13,8 +13,8 @@ use ledger::{
 };
 
 use crate::actions::ActionGenerator;
-use crate::cluster::{ADMIN, GATEWAY, genesis, key, public};
-use crate::log::{AUDITORS, Log};
+use crate::cluster::{ADMIN, GATEWAY, key, public};
+use crate::log::{AUDITORS, Log, genesis_of};
 use crate::rng::Rng;
 
 const DAY_MS: u64 = 24 * 3_600_000;
@@ -71,18 +71,19 @@ impl Log {
             epoch_ms,
             admins: admins.iter().map(|admin| public(&key(*admin))).collect(),
             development: !joint && rng.chance(50),
-            ..genesis(3)
+            ..genesis_of(seed)
         };
         if joint {
             genesis.gateways.clear();
-            genesis = genesis.jointly(rng.pick(&[2, 3, 4, 4, 6, 6]));
+            let older_rules = rng.pick(&[2, 3, 4, 4, 5]);
+            let rules = genesis.rules().unwrap_or(older_rules);
+            genesis = genesis.jointly(rules);
         }
         let assets = 5 + rng.below(8);
-        let mut generator = ActionGenerator::community(assets);
-        generator.rules = 2;
+        let generator = ActionGenerator::community(assets);
         let mut parties = Parties::new(Log::new(genesis, rng, generator), assets, epoch_ms);
         parties.log.cluster.now = epoch_ms * 5;
-        if !joint {
+        if parties.log.cluster.ledger.rules() == 1 {
             // Rules 1 have no roles, so this grant is refused.
             let early = parties.grant();
             parties.by_admins(vec![early]);
@@ -92,16 +93,16 @@ impl Log {
         parties.log.cluster.now = epoch_ms * parties.log.rng.pick(&[7, 8, 9, 10, 11]);
         for entry in 0..entries {
             if !joint && entry == entries / 3 {
-                parties.log.cluster.adopt(3);
+                parties.log.adopt_rules(3);
             }
             if !joint && entry == entries / 2 {
-                parties.log.cluster.adopt(4);
+                parties.log.adopt_rules(4);
             }
             if !joint && entry == entries * 2 / 3 {
-                parties.log.cluster.adopt(5);
+                parties.log.adopt_rules(5);
             }
             if !joint && entry == entries * 5 / 6 {
-                parties.log.cluster.adopt(6);
+                parties.log.adopt_rules(6);
             }
             if parties.log.rng.chance(if parties.log.cluster.ledger.rules() > 2 {
                 25

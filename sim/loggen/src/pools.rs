@@ -6,8 +6,7 @@ use ledger::model::contract::{Change, Delivery, Direction, POOL_PRIORITY, Status
 use ledger::{Action, ContractId, Epoch, Genesis, NewContract};
 
 use crate::actions::ActionGenerator;
-use crate::cluster::genesis;
-use crate::log::Log;
+use crate::log::{Log, genesis_of};
 use crate::parties::{Parties, asset, epoch};
 use crate::rng::Rng;
 
@@ -20,7 +19,7 @@ impl Log {
     pub fn pools(seed: u64, entries: usize) -> Log {
         let genesis = Genesis {
             epoch_ms: DAY_MS,
-            ..genesis(3)
+            ..genesis_of(seed)
         };
         let mut log = Log::new(genesis, Rng(seed), ActionGenerator::community(ASSETS));
         log.adopt_rules(5);

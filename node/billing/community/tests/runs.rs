@@ -587,7 +587,7 @@ fn the_bytes_and_results_of_version_1_never_change() {
 
 #[test]
 fn energy_that_was_traded_before_joining_is_not_billed_twice() -> Result<(), Box<dyn std::error::Error>> {
-    let (mut terms, ids, mut cluster) = (street(2), Ids::new("street")?, Cluster::with_rules(4));
+    let (mut terms, ids, mut cluster) = (street(2), Ids::new("street")?, Cluster::newest());
     let run = |cluster: &mut Cluster, action| assert_eq!(cluster.act(action).refusal(), None);
     let (market, epoch) = (ledger::AssetId::try_from("fair")?, Epoch::new(START)?);
     let (seller, buyer) = (ids.meter(&terms.members[0].meters[0].id)?, ids.member("m1")?);

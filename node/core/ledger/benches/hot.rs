@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use criterion::measurement::{Measurement as _, WallTime};
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use ed25519_dalek::SigningKey;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::model::roster::{Row, roster_id};
+use ledger::state::rules_version::NEWEST;
 use ledger::{
     Action, AssetId, Body, ContractId, Entry, Epoch, GramsCo2, Label, Ledger, MicroCurrency, RosterBatch,
     Settlement, Timestamp, Wh,
 };
-use loggen::cluster::{GATEWAY, genesis, key, node_key, sign};
+use loggen::cluster::{GATEWAY, genesis, key, sign};
 
 /// The time of every entry.
 const NOW: u64 = 1_000;
@@ -33,6 +33,9 @@ fn epoch() -> Epoch {
     Epoch::new(EPOCH).expect("in range")
 }
 
+/// Rules 1 seal with code of their own, which the replay of an old log still runs.
+const SEALING_RULES: [u32; 2] = [NEWEST, 1];
+
 /// A ledger and its log index.
 struct Cluster {
     ledger: Ledger,
@@ -41,39 +44,28 @@ struct Cluster {
 
 impl Cluster {
     fn new() -> Self {
+        Self::with_rules(NEWEST)
+    }
+
+    fn with_rules(rules: u32) -> Self {
         let mut cluster = Self {
             ledger: Ledger::new(),
             index: 0,
         };
         let entry = Entry {
             at: time(NOW),
-            body: Body::Genesis { genesis: genesis(1) },
+            body: Body::founding(genesis(1).with_rules(rules)),
         };
         cluster.index += 1;
         cluster.ledger.apply(cluster.index, &entry);
         cluster
     }
 
-    /// Creates a cluster with the given rules version.
-    fn with_rules(rules: u32) -> Self {
-        let mut cluster = Self::new();
-        if rules > cluster.ledger.rules() {
-            let knows = cluster.signed(&node_key(1), Action::KnowRules { node: 1, rules });
-            cluster.take(&knows);
-            cluster.act(Action::AdoptRules { rules });
-        }
-        cluster
-    }
-
+    /// An entry with one envelope of the gateway; the nonce is the index that it will have.
     fn entry(&self, action: Action) -> Entry {
-        self.signed(&key(GATEWAY), action)
-    }
-
-    /// An entry with one signed envelope; the nonce is the index that it will have.
-    fn signed(&self, signer: &SigningKey, action: Action) -> Entry {
         let mut nonce = [0; 16];
         nonce[8..].copy_from_slice(&self.index.to_be_bytes());
-        let envelope = sign(&self.ledger, signer, nonce, NOW + 60_000, action);
+        let envelope = sign(&self.ledger, &key(GATEWAY), nonce, NOW + 60_000, action);
         Entry {
             at: time(NOW),
             body: Body::Envelopes {
@@ -244,7 +236,7 @@ fn seal(c: &mut Criterion) {
     group.sample_size(10).measurement_time(Duration::from_secs(3));
     for (assets, rules) in [1_000, 10_000, 100_000]
         .into_iter()
-        .flat_map(|assets| [(assets, 1), (assets, 2)])
+        .flat_map(|assets| SEALING_RULES.map(|rules| (assets, rules)))
     {
         group.throughput(Throughput::Elements(assets as u64));
         // The set-up is slow, so it runs lazily and once for each size. Every iteration seals a copy.
@@ -279,7 +271,7 @@ fn correct(c: &mut Criterion) {
     group.sample_size(10).measurement_time(Duration::from_secs(3));
     for (assets, rules) in [1_000, 10_000]
         .into_iter()
-        .flat_map(|assets| [(assets, 1), (assets, 2)])
+        .flat_map(|assets| SEALING_RULES.map(|rules| (assets, rules)))
     {
         let seal = || Action::SealEpoch {
             epoch: epoch(),

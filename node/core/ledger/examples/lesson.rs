@@ -10,6 +10,7 @@ use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::log::envelope::signing_bytes;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
+use ledger::state::rules_version::NEWEST;
 use ledger::{
     Action, Body, Entry, Envelope, Epoch, Genesis, GramsCo2, Ledger, MicroCurrency, Outcome, PublicKey,
     Settlement, Signature, Statement, Timestamp, Wh,
@@ -33,7 +34,7 @@ fn statements() -> Result<Vec<String>> {
     let at = Timestamp::new((EPOCH + 1) * EPOCH_MS)?;
 
     let mut ledger = Ledger::new();
-    let body = Body::founding(genesis(&gateway, at).with_rules(5));
+    let body = Body::founding(genesis(&gateway, at).with_rules(NEWEST));
     ledger.apply(1, &Entry { at, body });
 
     for (index, action) in (2_u8..).zip(actions(epoch)?) {

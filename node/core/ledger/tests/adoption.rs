@@ -1,7 +1,9 @@
-//! A cluster starts with rules 1 and adopts rules 2; earlier seals are unchanged.
+//! A cluster starts with the rules of its genesis and adopts newer ones; earlier seals are unchanged.
 
-use crate::common::{ADMIN, Cluster, key, node_key, script};
-use ledger::{Action, Body, Entry, Ledger, Outcome, Refusal, Timestamp};
+use crate::common::{ADMIN, Cluster, genesis_without_rules, key, node_key, script};
+use ledger::base::canonical::Canonical as _;
+use ledger::state::rules_version::NEWEST;
+use ledger::{Action, Body, Entry, Genesis, Ledger, Outcome, Refusal, Timestamp};
 
 fn code(outcome: &Outcome) -> &'static str {
     outcome.refusal().map_or("done", Refusal::code)
@@ -125,7 +127,7 @@ fn an_epoch_keeps_the_rules_of_its_first_seal() {
 
 #[test]
 fn newer_actions_use_a_higher_entry_version() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     let mut entry = |action: Action| {
         let envelopes = vec![cluster.envelope(action)];
         let body = Body::Envelopes { envelopes };
@@ -155,7 +157,7 @@ fn newer_actions_use_a_higher_entry_version() {
 
 #[test]
 fn an_owner_whose_trade_is_out_of_range_is_held_though_nothing_was_booked() {
-    let mut cluster = Cluster::with_rules(2);
+    let mut cluster = Cluster::newest();
     let line = "contract k trader->buyer 2251799813685246 firm price=309268";
     assert_eq!(say(&mut cluster, line), "done");
     let outcome = cluster.act(script::parse("epoch 7").expect("an action"));
@@ -171,7 +173,7 @@ fn an_owner_whose_trade_is_out_of_range_is_held_though_nothing_was_booked() {
 
 #[test]
 fn a_rule_that_replaces_an_empty_one_does_not_change_booked_epochs() {
-    let mut cluster = Cluster::with_rules(2);
+    let mut cluster = Cluster::newest();
     let from = |cluster: &mut Cluster, line: &str| match cluster.act(script::parse(line).expect("an action"))
     {
         Outcome::AssetFrom { valid_from, .. } => valid_from.get(),
@@ -193,10 +195,11 @@ fn first_entry(body: Body) -> Vec<u8> {
 
 #[test]
 fn a_cluster_is_founded_with_the_rules_that_its_first_entry_names() {
-    let plain = crate::common::genesis(3);
+    let plain = genesis_without_rules(3);
     let named = |rules| plain.clone().with_rules(rules);
     // Builds that read only versions 1 and 2 must halt at a first entry with rules.
     for (body, version, rules) in [
+        (Body::founding(named(NEWEST)), 3, NEWEST),
         (Body::founding(named(2)), 3, 2),
         (Body::founding(named(1)), 1, 1),
         (Body::founding(plain.clone()), 1, 1),
@@ -216,4 +219,18 @@ fn a_cluster_is_founded_with_the_rules_that_its_first_entry_names() {
     }
     let unknown = Ledger::new().apply_raw(1, &first_entry(Body::founding(named(99))));
     assert_eq!(unknown.outcome.as_ref().map(code), Some("genesis_invalid"));
+}
+
+#[test]
+fn a_stored_genesis_without_rules_means_rules_1() {
+    let stored = genesis_without_rules(3).to_bytes();
+    let genesis = Genesis::from_bytes(&stored).expect("a genesis");
+    assert_eq!((genesis.rules(), genesis.founding_rules()), (None, 1));
+
+    let mut cluster = Cluster::begun(genesis);
+    assert_eq!(cluster.ledger.rules(), 1);
+
+    cluster.ledger = Ledger::restore(&cluster.ledger.snapshot()).expect("its own snapshot");
+    assert_eq!(cluster.ledger.rules(), 1);
+    assert_eq!(say(&mut cluster, "total load 1 5"), "rules_too_old");
 }

@@ -17,7 +17,7 @@ fn approve(cluster: &mut Cluster, auditor: &str) {
 
 #[test]
 fn the_approval_of_a_replaced_auditor_does_not_count() {
-    let cluster = &mut Cluster::with_rules(1);
+    let cluster = &mut Cluster::newest();
     assert_eq!(act(cluster, "settle s 1 5"), None);
     assert_eq!(act(cluster, "audit s 1 a1"), None);
     approve(cluster, "a1");
@@ -33,7 +33,7 @@ fn the_approval_of_a_replaced_auditor_does_not_count() {
 
 #[test]
 fn the_approval_of_an_empty_epoch_survives_a_snapshot() {
-    let cluster = &mut Cluster::with_rules(1);
+    let cluster = &mut Cluster::newest();
     assert_eq!(act(cluster, "settle s 0 5"), None);
     assert_eq!(act(cluster, "audit s 1 a1"), None);
     approve(cluster, "a1");

@@ -1,19 +1,20 @@
 //! Archiving any epoch at any time changes no outcome, seal, digest, proof or restored snapshot.
 
-use crate::common::{ADMIN, Cluster, attestation, key, node_key, script};
+use crate::common::{Cluster, attestation, node_key, script};
+use crate::strategies::mostly_newest_rules;
+use ledger::checkpoint::DigestCache;
 use ledger::model::statement::Label;
 use ledger::state::archive::{ArchiveFile, ArchivedEpoch, BlockLeaves, EvictionPolicy, Row};
-use ledger::{
-    Action, Body, Digest, Entry, Envelope, Epoch, Event, Ledger, ROOT, Refusal, Signature, Timestamp,
-};
+use ledger::state::rules_version::NEWEST;
+use ledger::{Body, Digest, Entry, Envelope, Epoch, Event, Ledger, ROOT, Refusal, Signature, Timestamp};
 use loggen::Archiving;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// A log with late values, corrections, contracts and certificates in a few epochs.
-fn history(choices: &[(u8, u8, u8)]) -> Cluster {
-    let mut cluster = Cluster::with_rules(1);
+fn history(rules: u32, choices: &[(u8, u8, u8)]) -> Cluster {
+    let mut cluster = Cluster::with_rules(rules);
     let mut sent: Vec<Envelope> = Vec::new();
     for (what, a, b) in choices {
         let (x, y, epoch) = (a % 6, b % 6, u64::from(b / 6 % 5));
@@ -62,8 +63,8 @@ fn history(choices: &[(u8, u8, u8)]) -> Cluster {
 }
 
 /// Runs a log with and without archiving, and compares all query results.
-fn compare(choices: &[(u8, u8, u8)], coins: &[u8]) -> Archiving {
-    let cluster = history(choices);
+fn compare(rules: u32, choices: &[(u8, u8, u8)], coins: &[u8]) -> Archiving {
+    let cluster = history(rules, choices);
     let mut plain = Ledger::new();
     let mut archiving = Archiving::default();
     let mut coins = coins.iter().cycle();
@@ -136,7 +137,16 @@ fn compare(choices: &[(u8, u8, u8)], coins: &[u8]) -> Archiving {
             assert!(own.eq(loaded.events()));
         }
     }
-    assert_eq!(plain.snapshot(), archiving.ledger.snapshot());
+
+    // Later snapshots also record which epochs this node has loaded again. A checkpoint covers all the rest.
+    if rules == 1 {
+        assert_eq!(plain.snapshot(), archiving.ledger.snapshot());
+    }
+    let digest = |ledger: &Ledger| {
+        let state = ledger.checkpoint().expect("nothing is archived");
+        state.digest(&[], &mut DigestCache::default())
+    };
+    assert_eq!(digest(&plain), digest(&archiving.ledger));
     archiving
 }
 
@@ -148,7 +158,7 @@ fn of_epoch(mut event: Event, epoch: Epoch) -> Option<Event> {
             !booked.is_empty()
         }
         Event::JournalRestored(image) => image.epoch == epoch,
-        Event::Approved { epoch: of, .. } => *of == epoch,
+        Event::Approved { epoch: of, .. } | Event::EpochRulesRestored { epoch: of, .. } => *of == epoch,
         Event::OpenRestored { statement, .. } => statement.epoch == epoch,
         _ => false,
     };
@@ -160,10 +170,11 @@ proptest! {
 
     #[test]
     fn archiving_is_not_part_of_the_state(
+        rules in mostly_newest_rules(),
         choices in proptest::collection::vec(any::<(u8, u8, u8)>(), 1..90),
         coins in proptest::collection::vec(any::<u8>(), 1..40),
     ) {
-        compare(&choices, &coins);
+        compare(rules, &choices, &coins);
     }
 }
 
@@ -180,7 +191,7 @@ fn epochs_are_evicted_loaded_and_evicted_again() {
             (random >> 24) as u8
         };
         let choices: Vec<_> = (0..80).map(|_| (byte(), byte(), byte())).collect();
-        let done = compare(&choices, &[1]);
+        let done = compare(NEWEST, &choices, &[1]);
         evicted += done.evicted;
         loaded += done.loaded;
     }
@@ -205,7 +216,7 @@ fn certify(cluster: &mut Cluster) {
 
 #[test]
 fn only_old_sealed_and_certified_epochs_are_evicted() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     cluster.now = 900_000 * 100;
     let policy = EvictionPolicy {
         after_epochs: 2,
@@ -297,7 +308,7 @@ fn evict(cluster: &mut Cluster, epoch: u64, name: &str) -> (Arc<ArchivedEpoch>, 
 
 #[test]
 fn a_forged_envelope_loads_no_archived_epoch() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     act(&mut cluster, "settle a 1 5");
     act(&mut cluster, "epoch 1");
     certify(&mut cluster);
@@ -325,7 +336,7 @@ fn a_forged_envelope_loads_no_archived_epoch() {
 
 #[test]
 fn an_unevictable_epoch_does_not_force_newer_ones_out() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     for line in [
         "settle a 1 5, b 1 5, c 1 5",
         "epoch 1",
@@ -351,7 +362,7 @@ fn an_unevictable_epoch_does_not_force_newer_ones_out() {
 
 #[test]
 fn an_archived_epoch_leaves_nothing_of_its_contracts_labels_and_leaves_in_memory() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     for line in [
         "settle a 1 500 label=given-once",
         "contract k a->b 40 firm",
@@ -378,7 +389,7 @@ fn an_archived_epoch_leaves_nothing_of_its_contracts_labels_and_leaves_in_memory
 
 #[test]
 fn the_read_cache_is_bounded_by_its_number_of_statements() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     for epoch in 1..=2 {
         act(
             &mut cluster,
@@ -417,7 +428,7 @@ fn the_read_cache_is_bounded_by_its_number_of_statements() {
 
 #[test]
 fn an_epoch_counts_once_in_the_cache_and_not_after_it_is_loaded() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     for epoch in 1..=4 {
         act(&mut cluster, &format!("settle a {epoch} 5"));
         act(&mut cluster, &format!("epoch {epoch}"));
@@ -439,7 +450,7 @@ fn an_epoch_counts_once_in_the_cache_and_not_after_it_is_loaded() {
 
 #[test]
 fn an_outdated_copy_of_a_corrected_epoch_is_not_served() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     act(&mut cluster, "settle a 1 5");
     act(&mut cluster, "epoch 1");
     certify(&mut cluster);
@@ -461,7 +472,7 @@ fn an_outdated_copy_of_a_corrected_epoch_is_not_served() {
 
 #[test]
 fn archived_statements_have_a_label_exactly_if_they_are_metered() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     for line in ["settle a 1 500", "contract k a->b 40 firm", "epoch 1"] {
         act(&mut cluster, line);
     }
@@ -494,18 +505,13 @@ fn archived_statements_have_a_label_exactly_if_they_are_metered() {
 }
 
 #[test]
-fn an_archived_epoch_is_read_by_the_rules_that_it_was_sealed_by() {
+fn an_archived_epoch_of_rules_1_is_read_by_them_after_an_adoption() {
     let mut cluster = Cluster::with_rules(1);
     for line in ["rule meter to=street", "settle meter 1 5", "epoch 1"] {
         act(&mut cluster, line);
     }
     certify(&mut cluster);
-    for node in 1..=3 {
-        let knows = cluster.signed(&node_key(node), Action::KnowRules { node, rules: 2 });
-        assert!(cluster.submit(knows).refusal().is_none());
-    }
-    let adopt = cluster.signed(&key(ADMIN), Action::AdoptRules { rules: 2 });
-    assert!(cluster.submit(adopt).refusal().is_none());
+    assert_eq!(cluster.adopt(NEWEST).refusal(), None);
     let (meter, epoch) = ("meter".parse().expect("an id"), Epoch::new(1).expect("small"));
     let upstreams = |cluster: &Cluster| {
         cluster
@@ -517,7 +523,7 @@ fn an_archived_epoch_is_read_by_the_rules_that_it_was_sealed_by() {
     assert_eq!(
         before[0],
         ROOT.to_string(),
-        "rules 2 would draw from the street, too"
+        "later rules would draw from the street, too"
     );
     let (archived, files) = evict(&mut cluster, 1, "one");
     assert!(cluster.ledger.cache_archived(archived, &files, 5).is_empty());
@@ -526,7 +532,7 @@ fn an_archived_epoch_is_read_by_the_rules_that_it_was_sealed_by() {
 
 #[test]
 fn epochs_sealed_under_rules_2_keep_them_in_memory_in_the_archive_and_in_a_snapshot() {
-    for adoptions in [&[3][..], &[4], &[3, 4]] {
+    for adoptions in [&[3][..], &[4], &[3, 4], &[NEWEST]] {
         keeps_rules_2_through(adoptions);
     }
 }
@@ -578,7 +584,7 @@ fn budgets_do_not_depend_on_what_is_archived() {
     for seed in 0..12 {
         let mut cluster = Cluster {
             ledger: Ledger::new(),
-            ..Cluster::with_rules(1)
+            ..Cluster::newest()
         };
         let mut archiving = Archiving::default();
         for entry in loggen::Log::parties(seed, 120).decoded() {

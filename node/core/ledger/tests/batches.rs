@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ledger::base::canonical::Canonical as _;
 use ledger::model::asset::Asset;
 use ledger::model::balancing_rule::Rule;
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, AssetUpsert, Body, Entry, Epoch, Event, Ledger, Outcome, Refusal, Settlement, Wh};
 use loggen::{ActionGenerator, Rng};
 
@@ -60,12 +61,13 @@ fn random_batches_do_what_their_items_do_one_by_one() {
         let mut rng = Rng(seed);
         let auditor = ledger::PublicKey([1; 32]);
         let mut generator = ActionGenerator::draw(&mut rng, vec![auditor]);
-        let mut cluster = Cluster::with_rules(1);
+        // Rules 1 refuse some batches as a whole, so every third cluster begins with them.
+        let mut cluster = Cluster::with_rules(if seed % 3 == 0 { 1 } else { NEWEST });
         for step in 0..30 {
             if step == seed % 4 * 10 {
-                cluster.adopt(2);
-                generator.rules = 2;
+                cluster.adopt(NEWEST);
             }
+            generator.rules = cluster.ledger.rules();
             cluster.act(generator.action(&mut rng).0);
             let outcome = apply_and_compare(&mut cluster, generator.batch(&mut rng));
             seen.insert(outcome.refusal().map_or("accepted", Refusal::code));
@@ -109,7 +111,7 @@ fn cycle_at(cluster: &mut Cluster, assets: &[AssetUpsert]) -> Option<u32> {
 
 #[test]
 fn a_cycle_depends_on_the_order_and_the_epochs_of_the_items() {
-    let cluster = &mut Cluster::with_rules(2);
+    let cluster = &mut Cluster::newest();
     let (a_b, b_a, a_c) = (
         below("a", "b", None),
         below("b", "a", None),
@@ -133,7 +135,7 @@ fn a_cycle_depends_on_the_order_and_the_epochs_of_the_items() {
 
 #[test]
 fn a_second_rule_in_one_batch_is_an_update_and_leaves_booked_epochs_alone() {
-    let cluster = &mut Cluster::with_rules(2);
+    let cluster = &mut Cluster::newest();
     let meter = below("meter", "first", None);
     let epoch = |n| Epoch::new(n).expect("an epoch");
     let settlements = vec![Settlement {
@@ -153,7 +155,7 @@ fn a_second_rule_in_one_batch_is_an_update_and_leaves_booked_epochs_alone() {
 
 #[test]
 fn a_long_chain_is_one_entry_of_version_3_whose_small_outcome_survives_a_snapshot() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     let link = |n: u32| below(&format!("a{n}"), &format!("a{}", n + 1), None);
     let assets: Vec<AssetUpsert> = (0..10_000).map(link).collect();
     let mut closed = assets.clone();

@@ -185,7 +185,7 @@ const RESTART: &str = "restart";
 
 /// Plays a community: as it is written, or in another order with seals in between.
 fn play(community: &Community, names: &[String], rng: Option<&mut Rng>) -> (Lines, String) {
-    let mut cluster = Cluster::with_rules(2);
+    let mut cluster = Cluster::newest();
     let (mut said, mut witness) = (String::new(), InvariantChecker::new());
     let mut act = |cluster: &mut Cluster, line: &str| {
         let line = names

@@ -1,6 +1,7 @@
 //! From rules 6 on, a new PPA's lifetime cap goes to the earliest epochs, in whichever order they are sealed.
 
 use crate::common::{Cluster, script};
+use ledger::state::rules_version::NEWEST;
 use ledger::{AssetId, Epoch, Ledger};
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
@@ -56,10 +57,13 @@ fn sell(cluster: &mut Cluster, epochs: impl IntoIterator<Item = u64>) {
 
 #[test]
 fn a_ppa_keeps_the_rule_under_which_it_was_added() {
-    for (rules, due, expected) in [(5, &[][..], [5, 0, 10, 10]), (6, &[3, 4][..], [10, 10, 5, 0])] {
+    for (rules, due, expected) in [
+        (5, &[][..], [5, 0, 10, 10]),
+        (NEWEST, &[3, 4][..], [10, 10, 5, 0]),
+    ] {
         let mut cluster = Cluster::with_rules(rules);
         run(&mut cluster, "contract sun roof->ann 15 matched total=25 from=1");
-        assert_eq!(cluster.adopt(6).refusal(), None);
+        assert_eq!(cluster.adopt(NEWEST).refusal(), None);
         restart(&mut cluster);
 
         sell(&mut cluster, [3, 4, 1, 2]);
@@ -71,7 +75,7 @@ fn a_ppa_keeps_the_rule_under_which_it_was_added() {
 
 #[test]
 fn a_correction_costs_only_the_epochs_in_which_the_cap_runs_out() {
-    let mut cluster = Cluster::with_rules(6);
+    let mut cluster = Cluster::newest();
     run(&mut cluster, "contract sun roof->ann 15 matched total=505 from=0");
     sell(&mut cluster, 0..60);
     assert_eq!(changed_caps(&cluster), NONE);
@@ -87,7 +91,7 @@ fn a_correction_costs_only_the_epochs_in_which_the_cap_runs_out() {
 
 #[test]
 fn a_correction_costs_few_epochs_although_only_the_total_limits_the_ppa() {
-    let mut cluster = Cluster::with_rules(6);
+    let mut cluster = Cluster::newest();
     run(
         &mut cluster,
         "contract sun roof->ann 1000000 matched total=9005 from=0",
@@ -105,7 +109,7 @@ fn a_correction_costs_few_epochs_although_only_the_total_limits_the_ppa() {
 #[test]
 fn an_earlier_epoch_matters_only_if_a_connected_cap_may_run_out() {
     let doubtful = |total_wh: u64, late_meter: &str| {
-        let mut cluster = Cluster::with_rules(6);
+        let mut cluster = Cluster::newest();
         run(
             &mut cluster,
             &format!("contract sun roof->ann 15 matched total={total_wh} from=1"),
@@ -126,7 +130,7 @@ fn an_earlier_epoch_matters_only_if_a_connected_cap_may_run_out() {
 
 #[test]
 fn a_firm_ppa_is_due_in_the_empty_epochs_before_its_cap_runs_out() {
-    let mut cluster = Cluster::with_rules(6);
+    let mut cluster = Cluster::newest();
     run(
         &mut cluster,
         "contract base roof->ann 10 firm total=15 from=1 until=9",
@@ -177,7 +181,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 fn with_ppas(ppas: &[&str]) -> Cluster {
-    let mut cluster = Cluster::with_rules(6);
+    let mut cluster = Cluster::newest();
     ppas.iter().for_each(|line| run(&mut cluster, line));
     cluster
 }
@@ -248,7 +252,7 @@ proptest! {
         values in prop::array::uniform4(-200..200i64),
         earlier in prop::collection::vec(prop::array::uniform4(-120_000..120_000i64), 8),
     ) {
-        let mut cluster = Cluster::with_rules(6);
+        let mut cluster = Cluster::newest();
         for line in &ppas {
             // Some pools are refused.
             cluster.act(script::parse(line).expect("an action"));

@@ -13,7 +13,7 @@ fn trusted() -> Vec<(NodeId, PublicKey)> {
 
 /// A proof of `pv`/1, whose block nodes `signers` signed, or its successor did.
 fn proof(signers: &[NodeId], later: bool) -> Proof {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     for line in [
         "rule pv to=s",
         "settle pv 1 70, load 1 5",
@@ -76,6 +76,10 @@ fn tampering_with_any_part_of_a_proof_fails_the_check_of_that_part() {
     ));
     assert!(matches!(
         broken(&|p| p.path.hashes.push(Digest::ZERO)),
+        VerifyError::Path { .. }
+    ));
+    assert!(matches!(
+        broken(&|p| p.path.salt = None),
         VerifyError::Path { .. }
     ));
     assert!(matches!(
@@ -291,7 +295,7 @@ fn headers_are_canonical_json() {
 
 #[test]
 fn revoked_keys_no_longer_sign() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     for line in ["settle pv 1 70", "seal pv 1"] {
         cluster.act(script::parse(line).expect("an action"));
     }

@@ -1,7 +1,7 @@
 //! A checkpoint's digest covers the whole state, and only a majority of trusted voters certifies it.
 
 use crate::common::{ADMIN, Cluster, attestation, genesis, key, node_key, public, script};
-use ed25519_dalek::Signer as _;
+use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::checkpoint::CertificateError::{NoMajority, Unendorsed};
 use ledger::checkpoint::{Anchor, Certificate, CertificateError, Context, DigestCache};
 use ledger::log::generation::Lineage;
@@ -14,7 +14,7 @@ fn digest(ledger: &Ledger) -> Option<Digest> {
 
 /// Two sealed epochs with a trade each, of which the first is corrected.
 fn traded() -> Cluster {
-    let mut cluster = Cluster::with_rules(4);
+    let mut cluster = Cluster::newest();
     let lines = "settle a 1 50, b 1 -50, a 2 70, b 2 -70;contract k a->b 20 price=7;epoch 1;epoch 2;settle a 1 5;epoch 1";
     for line in lines.split(';') {
         assert_eq!(
@@ -124,37 +124,59 @@ fn verify(anchor: &Anchor, cluster: &Cluster, signers: &[NodeId]) -> Result<(), 
     )
 }
 
-/// A cluster whose voters have changed, as these founders endorse before any of them is removed.
-fn changed(founders: u64, voters: &[NodeId], endorsers: &[NodeId]) -> Cluster {
+fn act(cluster: &mut Cluster, signer: &SigningKey, action: Action) {
+    let envelope = cluster.signed(signer, action);
+    assert_eq!(cluster.submit(envelope).refusal(), None);
+}
+
+/// A cluster whose admin has promoted these nodes. They don't vote yet.
+fn promoted(founders: u64, joiners: &[NodeId]) -> Cluster {
     let mut cluster = Cluster::begun(genesis(founders));
+    for &node in joiners {
+        let registration = Action::RegisterNode {
+            node,
+            key: public(&node_key(node)),
+            peer: None,
+        };
+        act(&mut cluster, &key(ADMIN), registration);
+        act(&mut cluster, &key(ADMIN), Action::PromoteNode { node });
+    }
+    cluster
+}
+
+fn set_voters(cluster: &mut Cluster, configs: &[&[NodeId]]) {
+    let configs = configs.iter().map(|nodes| nodes.iter().copied().collect());
     cluster.index += 1;
-    cluster
-        .ledger
-        .apply_membership(cluster.index, vec![voters.iter().copied().collect()]);
-    let act = |cluster: &mut Cluster, signer, action| {
-        let envelope = cluster.signed(&signer, action);
-        assert_eq!(cluster.submit(envelope).refusal(), None);
-    };
-    for &node in voters {
-        act(
-            &mut cluster,
-            key(ADMIN),
-            Action::RegisterNode {
-                node,
-                key: public(&node_key(node)),
-                peer: None,
-            },
-        );
-        act(&mut cluster, key(ADMIN), Action::PromoteNode { node });
+    cluster.ledger.apply_membership(cluster.index, configs.collect());
+}
+
+/// Endorses the newest configuration of the voters.
+fn endorse(cluster: &mut Cluster, signer: &SigningKey) {
+    let voters = cluster.ledger.voters().0.last().expect("a configuration").clone();
+    let admins = [public(&key(ADMIN))].into();
+    act(cluster, signer, Action::Endorse { voters, admins });
+}
+
+/// A cluster whose voters have changed: the new ones join, and then the others leave one by one. Each set is
+/// endorsed by its new voters, and by those of its founders that are `endorsers`.
+fn changed(founders: u64, voters: &[NodeId], endorsers: &[NodeId]) -> Cluster {
+    let joiners = Vec::from_iter(voters.iter().copied().filter(|node| *node > founders));
+    let mut cluster = promoted(founders, &joiners);
+    let mut current = Vec::from_iter((1..=founders).chain(joiners));
+    loop {
+        set_voters(&mut cluster, &[&current]);
+        for &node in &current {
+            if node > founders || endorsers.contains(&node) {
+                endorse(&mut cluster, &node_key(node));
+            }
+        }
+
+        let Some(leaver) = current.iter().rposition(|node| !voters.contains(node)) else {
+            return cluster;
+        };
+        let node = current.remove(leaver);
+        act(&mut cluster, &key(ADMIN), Action::RevokeNode { node });
     }
-    for node in endorsers {
-        let (voters, admins) = (cluster.ledger.voters().0[0].clone(), [public(&key(ADMIN))].into());
-        act(&mut cluster, node_key(*node), Action::Endorse { voters, admins });
-    }
-    for node in (1..=founders).filter(|node| !voters.contains(node)) {
-        act(&mut cluster, key(ADMIN), Action::RevokeNode { node });
-    }
-    cluster
 }
 
 #[test]
@@ -166,13 +188,17 @@ fn a_majority_of_each_endorsed_configuration_certifies() {
         verify(&anchor(3), &changed(3, &[1, 4, 5], &[1]), &[1, 4, 5]),
         Err(Unendorsed)
     );
-    let mut joint = changed(3, &[1, 2, 3, 4, 5], &[1, 2]);
-    assert_eq!(verify(&anchor(3), &joint, &[3, 4, 5]), Ok(()));
-    joint
-        .ledger
-        .apply_membership(joint.index + 1, vec![(1..=3).collect(), (1..=5).collect()]);
-    assert_eq!(verify(&anchor(3), &joint, &[3, 4, 5]), Err(NoMajority));
-    assert_eq!(verify(&anchor(3), &joint, &[2, 3, 4]), Ok(()));
+
+    let mut growing = promoted(3, &[4, 5]);
+    set_voters(&mut growing, &[&[1, 2, 3], &[1, 2, 3, 4, 5]]);
+    for node in [1, 2] {
+        endorse(&mut growing, &node_key(node));
+    }
+    assert_eq!(verify(&anchor(3), &growing, &[3, 4, 5]), Err(NoMajority));
+    assert_eq!(verify(&anchor(3), &growing, &[2, 3, 4]), Ok(()));
+
+    set_voters(&mut growing, &[&[1, 2, 3, 4, 5]]);
+    assert_eq!(verify(&anchor(3), &growing, &[3, 4, 5]), Ok(()));
 }
 
 #[test]
@@ -181,23 +207,24 @@ fn revoked_keys_and_a_former_sole_voter_neither_certify_nor_endorse() {
         (3, [3, 4, 5], &[1, 2][..], NoMajority),
         (1, [1, 4, 5], &[1], Unendorsed),
     ] {
-        let honest = changed(founders, &voters, former);
+        let honest = changed(founders, &voters, &[1, 2, 3]);
         let informed = anchor(founders).knowing(&honest.ledger);
         assert_eq!(verify(&informed, &honest, &[4, 5]), Ok(()));
         assert_eq!(
             verify(&informed, &Cluster::begun(genesis(founders)), former),
             Err(error)
         );
-        assert_eq!(
-            verify(&informed, &changed(founders, &[7, 8], former), &[7, 8]),
-            Err(Unendorsed)
-        );
+
+        // The former voters' history convinces only a node that doesn't know the honest one.
+        let forged = changed(founders, &[7, 8], former);
+        assert_eq!(verify(&anchor(founders), &forged, &[7, 8]), Ok(()));
+        assert_eq!(verify(&informed, &forged, &[7, 8]), Err(Unendorsed));
     }
 }
 
 #[test]
 fn whatever_a_growing_cluster_can_certify_is_accepted_by_a_node_at_any_earlier_state() {
-    let mut cluster = changed(1, &[1, 2, 3, 4, 5], &[]);
+    let mut cluster = promoted(1, &[2, 3, 4]);
     let mut sleepers = vec![anchor(1)];
     let steps = [
         (1, node_key(1), Ok(())),
@@ -209,14 +236,15 @@ fn whatever_a_growing_cluster_can_certify_is_accepted_by_a_node_at_any_earlier_s
         (1, key(ADMIN), Ok(())),
     ];
     for (count, endorser, expected) in steps {
+        for node in count + 1..=4 {
+            if cluster.ledger.voters().contains(node) {
+                act(&mut cluster, &key(ADMIN), Action::RevokeNode { node });
+            }
+        }
         let nodes = Vec::from_iter(1..=count);
-        cluster.index += 1;
-        cluster
-            .ledger
-            .apply_membership(cluster.index, vec![(1..=count).collect()]);
-        let (voters, admins) = (cluster.ledger.voters().0[0].clone(), [public(&key(ADMIN))].into());
-        let envelope = cluster.signed(&endorser, Action::Endorse { voters, admins });
-        assert_eq!(cluster.submit(envelope).refusal(), None);
+        set_voters(&mut cluster, &[&nodes]);
+        endorse(&mut cluster, &endorser);
+
         sleepers.push(anchor(1).knowing(&cluster.ledger));
         for sleeper in &sleepers {
             assert_eq!(verify(sleeper, &cluster, &nodes), expected, "{count} voters");
@@ -226,7 +254,7 @@ fn whatever_a_growing_cluster_can_certify_is_accepted_by_a_node_at_any_earlier_s
 
 #[test]
 fn a_certificate_holds_only_unchanged_and_at_its_position() {
-    let cluster = Cluster::with_rules(1);
+    let cluster = Cluster::newest();
     let holds = |bytes: &[u8], position| match Certificate::split(bytes) {
         Ok((Some(certificate), [])) => anchor(3)
             .verify(&Context::new(&cluster.ledger, position), &certificate)

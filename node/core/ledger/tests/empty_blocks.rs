@@ -25,13 +25,8 @@ fn remove(cluster: &mut Cluster, last: u64) {
 #[test]
 fn an_empty_block_is_made_once_and_certifies_its_predecessor_under_all_rules() {
     for rules in 1..=ledger::state::rules_version::NEWEST {
-        let mut cluster = Cluster::begun(genesis(5));
+        let mut cluster = Cluster::begun(genesis(5).with_rules(rules));
         let empty_block = |cluster: &mut Cluster| cluster.apply(Body::EmptyBlock {}).block;
-        for node in [4, 5] {
-            let announcement = cluster.signed(&node_key(node), Action::KnowRules { node, rules });
-            cluster.submit(announcement);
-        }
-        assert_eq!(cluster.adopt(rules).refusal(), None);
         assert_eq!(empty_block(&mut cluster), None, "there is no block yet");
         for line in ["settle pv 1 70", "epoch 1"] {
             cluster.act(script::parse(line).expect("an action"));

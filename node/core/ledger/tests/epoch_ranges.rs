@@ -1,6 +1,7 @@
 //! One action for a range of epochs does what an action for each would do, and stops where the rules say.
 
 use crate::common::{ADMIN, Cluster, key, node_key, script};
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Body, Epoch, EpochRange, Event, Ledger, Limit, Outcome, Refusal, SealPolicy};
 
 fn range(first: u64, last: u64) -> Action {
@@ -40,7 +41,7 @@ fn a_range_makes_the_block_and_the_events_of_its_single_epochs() {
     let singles =
         Vec::from_iter((1..=4).map(|epoch| script::parse(&format!("epoch {epoch}")).expect("an action")));
 
-    for rules in 1..=ledger::state::rules_version::NEWEST {
+    for rules in 1..=NEWEST {
         let [together, apart] = [vec![range(1, 4)], singles.clone()].map(|actions| {
             let mut cluster = cluster_after(rules, &lines);
             let envelopes = actions
@@ -69,7 +70,7 @@ fn a_range_makes_the_block_and_the_events_of_its_single_epochs() {
 #[test]
 fn a_range_ends_with_the_first_epoch_that_has_a_held_asset() {
     let lines = ["settle a 1 5, a 2 5, b 2 5, a 3 5", "audit b 1 a1"];
-    let mut cluster = cluster_after(5, &lines);
+    let mut cluster = cluster_after(NEWEST, &lines);
     assert_eq!(counts(cluster.act(range(1, 3))), (vec![1, 1], 1));
     assert_eq!(counts(cluster.act(range(3, 3))), (vec![1], 0));
 }
@@ -79,7 +80,7 @@ fn a_range_ends_once_it_has_made_256_seals() {
     for (meters, epochs) in [(127, 3), (128, 2), (300, 1)] {
         let values = (1..=4).flat_map(|epoch| (0..meters).map(move |meter| format!("m{meter} {epoch} 5")));
         let line = format!("settle {}", Vec::from_iter(values).join(", "));
-        let mut cluster = cluster_after(5, &[&line]);
+        let mut cluster = cluster_after(NEWEST, &[&line]);
         assert_eq!(counts(cluster.act(range(1, 4))), (vec![meters; epochs], 0));
     }
 }
@@ -93,7 +94,7 @@ fn a_range_has_one_to_64_epochs() {
         (5, 4, false),
         (0, 1 << 39, false),
     ] {
-        let mut cluster = cluster_after(5, &["settle a 5 5"]);
+        let mut cluster = cluster_after(NEWEST, &["settle a 5 5"]);
         let outcome = cluster.act(range(first, last));
         assert_eq!(
             outcome.refusal().map(|refusal| refusal.code()),
@@ -105,6 +106,7 @@ fn a_range_has_one_to_64_epochs() {
 
 #[test]
 fn its_outcome_is_in_a_snapshot_that_older_builds_recognise_as_newer() {
+    // From rules 6 on, every snapshot is too new for those builds.
     let mut cluster = cluster_after(5, &["settle a 1 5"]);
     assert!(!cluster.ledger.has_compact_archive());
 
@@ -136,18 +138,18 @@ fn from_rules_6_a_node_seals_a_range_whose_epochs_are_all_due() {
         cluster.submit(envelope)
     };
 
-    assert_eq!(counts(by_node(6, Some(true), 2)), (vec![1, 1], 0));
-    for outcome in [by_node(6, Some(true), 3), by_node(6, Some(false), 2)] {
+    assert_eq!(counts(by_node(NEWEST, Some(true), 2)), (vec![1, 1], 0));
+    for outcome in [by_node(NEWEST, Some(true), 3), by_node(NEWEST, Some(false), 2)] {
         assert_eq!(outcome.refusal().map(Refusal::code), Some("not_due"));
     }
-    for outcome in [by_node(6, None, 2), by_node(5, Some(true), 2)] {
+    for outcome in [by_node(NEWEST, None, 2), by_node(5, Some(true), 2)] {
         assert_eq!(outcome.refusal().map(Refusal::code), Some("unknown_signer"));
     }
 }
 
 #[test]
 fn no_budget_limits_a_range_of_a_node() {
-    let mut cluster = cluster_after(6, &["settle roof 1 5, roof 2 5"]);
+    let mut cluster = cluster_after(NEWEST, &["settle roof 1 5, roof 2 5"]);
     cluster.now = 5 * 900_000;
     let policy = SealPolicy {
         auto: true,

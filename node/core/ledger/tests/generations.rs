@@ -80,7 +80,7 @@ fn conflicts(proofs: &[&(Proof, Lineage)]) -> Vec<Conflict> {
 
 #[test]
 fn a_rollback_is_a_contradiction_that_names_who_signed_both() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     let before = seal(&mut cluster, 1, 7, &[1, 2]);
     let mut restored = copy(&cluster);
     let mut other_epoch = copy(&cluster);
@@ -102,7 +102,7 @@ fn a_rollback_is_a_contradiction_that_names_who_signed_both() {
 
 #[test]
 fn a_recovery_keeps_what_is_before_its_cut_and_abandons_the_rest() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     let kept = seal(&mut cluster, 1, 7, &[1, 2]);
     let (last_kept, mut next) = (kept.0.header.index, recovered(&cluster, 1, &[1, 2, 3]));
     let lost = seal(&mut cluster, 2, 2000, &[1, 2]);
@@ -134,7 +134,7 @@ fn a_recovery_keeps_what_is_before_its_cut_and_abandons_the_rest() {
 
 #[test]
 fn two_recoveries_of_one_backup_contradict_each_other() {
-    let backup = Cluster::with_rules(1);
+    let backup = Cluster::newest();
     let one = seal(&mut recovered(&backup, 1, &[1, 2, 3]), 1, 7, &[1, 2]);
     let other = seal(&mut recovered(&backup, 2, &[1, 2, 3]), 5, 7, &[1, 2]);
     let expected = Conflict::Contradiction {
@@ -147,7 +147,7 @@ fn two_recoveries_of_one_backup_contradict_each_other() {
 
 #[test]
 fn a_recovery_from_one_branch_of_a_fork_contradicts_the_last_block_of_the_other() {
-    let (mut one, mut other) = (Cluster::with_rules(1), Cluster::with_rules(1));
+    let (mut one, mut other) = (Cluster::newest(), Cluster::newest());
     let kept = seal(&mut one, 1, 2000, &[1, 2]);
     let dropped = seal(&mut other, 1, 500, &[1, 2]);
     let new = seal(&mut recovered(&one, 1, &[1, 2, 3]), 2, 7, &[1, 2]);
@@ -167,7 +167,7 @@ fn a_recovery_from_one_branch_of_a_fork_contradicts_the_last_block_of_the_other(
 
 #[test]
 fn a_proof_cannot_claim_another_generation() {
-    let mut cluster = recovered(&Cluster::with_rules(1), 1, &[1, 2, 3]);
+    let mut cluster = recovered(&Cluster::newest(), 1, &[1, 2, 3]);
     let (proof, _) = seal(&mut cluster, 1, 7, &[1, 2]);
     let mut opening = cluster
         .ledger
@@ -179,7 +179,7 @@ fn a_proof_cannot_claim_another_generation() {
 
 #[test]
 fn a_recovery_replaces_the_members_and_revokes_the_keys_of_the_others() {
-    let cluster = recovered(&Cluster::with_rules(1), 1, &[1, 4]);
+    let cluster = recovered(&Cluster::newest(), 1, &[1, 4]);
     let members = cluster.ledger.members();
     assert_eq!(
         (&members.voters, &members.removed),
@@ -193,7 +193,7 @@ fn a_recovery_replaces_the_members_and_revokes_the_keys_of_the_others() {
 
 #[test]
 fn a_recovery_applies_only_if_an_admin_signed_it_for_this_exact_state() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     let by_gateway = recovery(&cluster, 1, &[1], GATEWAY);
     assert_eq!(cluster.ledger.recover(&by_gateway), Err(Refusal::NotAdmin {}));
     let stale = recovery(&cluster, 1, &[1], ADMIN);

@@ -31,7 +31,7 @@ fn checked_watermarks(cluster: &Cluster, asset: &str) -> Vec<u64> {
 
 #[test]
 fn several_batches_of_short_and_long_journals_are_sealed_and_corrected() {
-    let mut cluster = Cluster::with_rules(2);
+    let mut cluster = Cluster::newest();
     let meters = || (0..150).map(|number| (number, format!("m{number}")));
     for (number, meter) in meters() {
         act(&mut cluster, &format!("rule {meter} from=street to=street"));
@@ -63,7 +63,7 @@ fn several_batches_of_short_and_long_journals_are_sealed_and_corrected() {
 
 #[test]
 fn a_seal_does_not_cover_what_a_later_asset_of_the_same_pass_books_to_it() {
-    let mut cluster = Cluster::with_rules(2);
+    let mut cluster = Cluster::newest();
     // `a` is closed first. Then `z`, which has moved away, takes its value back.
     for line in [
         "rule z from=a",

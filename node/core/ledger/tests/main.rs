@@ -25,5 +25,6 @@ mod readings;
 mod replay;
 mod resealing;
 mod scripts;
+mod strategies;
 mod totals;
 mod vectors;

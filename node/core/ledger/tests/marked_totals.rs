@@ -1,9 +1,10 @@
-//! Under rules 5, readings and marked totals never book the same energy, and readings after a long gap are
+//! From rules 5 on, readings and marked totals never book the same energy, and readings after a long gap are
 //! estimates.
 
 use crate::common::{Cluster, script};
 use ledger::model::estimate::Estimates;
 use ledger::model::flow::Flow;
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, AssetId, Epoch, GramsCo2, Ledger, Refusal, Settlement, Timestamp, Wh};
 use proptest::prelude::*;
 
@@ -88,7 +89,7 @@ proptest! {
         steps in prop::collection::vec((any::<bool>(), 0..20usize), 1..16),
         rule in prop::sample::select(vec!["from=a", "to=b", "from=a to=b"]),
     ) {
-        let mut cluster = cluster(5);
+        let mut cluster = cluster(NEWEST);
         cluster.act(script::parse(&format!("rule m {rule}")).expect("an action"));
         let (sign, flow) = if rule == "to=b" { (-1, Flow::FedIn) } else { (1, Flow::Drawn) };
         let (mut is_booked, mut imported, mut last) = ([false; 20], [false; 10], None);
@@ -126,7 +127,7 @@ fn only_marked_totals_of_the_same_direction_conflict() {
         (0, Some(Flow::Drawn), true),
         (-7, Some(Flow::Net), true),
     ] {
-        let mut cluster = cluster(5);
+        let mut cluster = cluster(NEWEST);
         read(&mut cluster, 0, 0);
         read(&mut cluster, QUARTER, 100);
         let results = [
@@ -144,7 +145,7 @@ fn only_marked_totals_of_the_same_direction_conflict() {
 
 #[test]
 fn readings_are_replaced_in_the_same_batch_or_beforehand() {
-    let mut cluster = cluster(5);
+    let mut cluster = cluster(NEWEST);
     let flow = Some(Flow::Drawn);
     read(&mut cluster, 0, 0);
     read(&mut cluster, 2 * QUARTER, 100);
@@ -159,7 +160,7 @@ fn readings_are_replaced_in_the_same_batch_or_beforehand() {
 
 #[test]
 fn totals_wait_for_the_rest_of_a_reading_in_stages() {
-    let mut cluster = cluster(5);
+    let mut cluster = cluster(NEWEST);
     let total = [("file", 5, Some(Flow::Drawn))];
     read(&mut cluster, 0, 0);
     cluster.act(reading(QUARTER, 50, true));
@@ -176,14 +177,14 @@ fn a_mark_needs_rules_5_and_the_right_sign() {
         "rules_too_old"
     );
     assert_eq!(
-        set(&mut cluster(5), 0, &[("file", 5, Some(Flow::FedIn))]),
+        set(&mut cluster(NEWEST), 0, &[("file", 5, Some(Flow::FedIn))]),
         "out_of_range"
     );
 }
 
 #[test]
 fn energy_spread_over_a_long_gap_is_an_estimate_until_a_total_corrects_it() {
-    let [old, mut new] = [4, 5].map(|rules| {
+    let [old, mut new] = [4, NEWEST].map(|rules| {
         let mut cluster = cluster(rules);
         // After a short gap and a long one, a reading completes epoch 8. Then the register stands still.
         for (half_epochs, value) in [(0, 0), (8, 400), (17, 850), (20, 1000), (60, 1000)] {

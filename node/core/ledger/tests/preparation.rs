@@ -61,7 +61,7 @@ fn gate_preparing_seals_in_advance_changes_no_result_of_random_logs() {
 
 #[test]
 fn a_lifetime_cap_that_is_spent_in_an_earlier_epoch_outdates_the_preparation() {
-    let mut cluster = Cluster::with_rules(2);
+    let mut cluster = Cluster::newest();
     for line in [
         "contract k roof->flat 100 matched total=150",
         "total roof 1 -10, flat 1 100",
@@ -87,7 +87,7 @@ fn a_lifetime_cap_that_is_spent_in_an_earlier_epoch_outdates_the_preparation() {
 
 #[test]
 fn terms_that_keep_changing_are_not_prepared_again_and_again() {
-    let mut cluster = Cluster::with_rules(2);
+    let mut cluster = Cluster::newest();
     act(&mut cluster, "total roof 1 -100, flat 1 100");
     let mut work = 0;
     for n in 0..200 {

@@ -8,9 +8,9 @@ use loggen::Archiving;
 const QUARTER: u64 = 900_000;
 const DAY: u64 = 96 * QUARTER;
 
-/// A cluster of rules 2 at the end of January 1970.
+/// A cluster at the end of January 1970.
 fn cluster() -> Cluster {
-    let mut cluster = Cluster::with_rules(2);
+    let mut cluster = Cluster::newest();
     cluster.now = 31 * DAY;
     cluster
 }
@@ -46,7 +46,8 @@ fn two_readings_a_month_apart_book_their_difference() {
     assert_eq!(second.by_day.get() + second.by_night.get(), 250_001);
     assert_eq!(second.co2eq.get(), 95_000);
     assert_eq!(sum(&cluster.booked), 250_001);
-    assert_eq!(cluster.booked.len(), 30 * 96);
+    // After such a gap, each epoch's part is followed by the mark of an estimate.
+    assert_eq!(cluster.booked.len(), 2 * 30 * 96);
     let co2: i128 = cluster
         .booked
         .iter()
@@ -71,6 +72,7 @@ fn two_readings_a_month_apart_book_their_difference() {
     let energies: Vec<i64> = cluster
         .booked
         .iter()
+        .step_by(2)
         .map(|statement| statement.energy.get())
         .collect();
     assert!(energies[0] < 50 && energies[1..].iter().all(|energy| (86..=88).contains(energy)));
@@ -122,13 +124,24 @@ fn the_register_of_a_pure_producer_is_booked_as_feed_in() {
 }
 
 #[test]
-fn a_snapshot_stores_the_last_reading_only_once_there_is_one() {
-    let mut cluster = cluster();
+fn a_snapshot_of_rules_2_stores_the_last_reading_only_once_there_is_one() {
+    let mut cluster = Cluster::with_rules(2);
     act(&mut cluster, "settle m 1 5");
     assert_eq!(cluster.ledger.snapshot()[0], 4);
     read(&mut cluster, "read m 500 at=0");
+    assert_eq!(cluster.ledger.snapshot()[0], 5);
+    assert_last_reading_is_restored(&cluster);
+}
+
+#[test]
+fn the_last_reading_survives_a_snapshot() {
+    let mut cluster = cluster();
+    read(&mut cluster, "read m 500 at=0");
+    assert_last_reading_is_restored(&cluster);
+}
+
+fn assert_last_reading_is_restored(cluster: &Cluster) {
     let snapshot = cluster.ledger.snapshot();
-    assert_eq!(snapshot[0], 5);
     let restored = Ledger::restore(&snapshot).expect("our own");
     let meter = "m".parse().expect("an id");
     assert!(restored.last_reading(&meter).is_some());
@@ -174,5 +187,6 @@ fn a_reading_loads_the_archived_epochs_that_it_spans() {
         archiving.apply(*index, bytes);
     }
     assert_eq!(archiving.ledger.state(), cluster.ledger.state());
-    assert_eq!(sum(&cluster.booked[cluster.booked.len() - 6..]), 60);
+    // Six parts, each with the mark of an estimate.
+    assert_eq!(sum(&cluster.booked[cluster.booked.len() - 12..]), 60);
 }

@@ -2,20 +2,22 @@
 //! rebuild the same state as live events; and no input makes `apply` panic.
 
 use crate::common::{Cluster, GATEWAY, attestation, key, node_key, script, sign};
+use crate::strategies::mostly_newest_rules;
 use ledger::base::canonical::Canonical;
 use ledger::crypto::merkle::Frontier;
 use ledger::invariant::InvariantChecker;
 use ledger::model::balance::Balance;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::Contract;
+use ledger::state::rules_version::NEWEST;
 use ledger::state::snapshot::SnapshotError;
 use ledger::{Action, Applied, AssetId, Body, ContractId, Entry, Envelope, Epoch, Event, Ledger, Refusal};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
 /// A history with every kind of entry: script lines, batches of envelopes, retries, attestations, ticks.
-fn history(choices: &[(u8, u8, u8)]) -> Cluster {
-    let mut cluster = Cluster::with_rules(1);
+fn history(rules: u32, choices: &[(u8, u8, u8)]) -> Cluster {
+    let mut cluster = Cluster::with_rules(rules);
     let mut sent: Vec<Envelope> = Vec::new();
     for (what, a, b) in choices {
         let (x, y, epoch) = (a % 6, b % 6, u64::from(b / 6 % 3));
@@ -72,7 +74,8 @@ fn replayed(from: Ledger, log: &[(u64, Vec<u8>)]) -> (Ledger, Vec<Applied>) {
     (ledger, applied)
 }
 
-/// A ledger whose epochs have both shared and unique labels, including a sealed epoch and one with contracts.
+/// A ledger under rules 1 whose epochs have both shared and unique labels, including a sealed epoch and one
+/// with contracts.
 fn labelled() -> Ledger {
     let mut cluster = Cluster::with_rules(1);
     for line in [
@@ -89,9 +92,16 @@ fn labelled() -> Ledger {
     cluster.ledger
 }
 
+/// The saved snapshots of rules 2 are of a cluster that was founded under rules 1.
+fn upgraded_to_rules_2() -> Cluster {
+    let mut cluster = Cluster::with_rules(1);
+    assert_eq!(cluster.adopt(2).refusal(), None);
+    cluster
+}
+
 /// A ledger under rules 2 with terms by epoch, a pool and a reversal.
 fn allocated() -> Ledger {
-    let mut cluster = Cluster::with_rules(2);
+    let mut cluster = upgraded_to_rules_2();
     for line in [
         "rule flat from=grid",
         "rule flat from=street since=3",
@@ -114,7 +124,7 @@ fn allocated() -> Ledger {
 
 /// Like `allocated`, with a meter that was read twice.
 fn read() -> Ledger {
-    let mut cluster = Cluster::with_rules(2);
+    let mut cluster = upgraded_to_rules_2();
     for line in [
         "rule flat from=grid",
         "read flat 500 at=0",
@@ -144,7 +154,7 @@ fn snapshots_of_every_version_are_read() {
 
 #[test]
 fn a_replaced_auditor_still_gets_the_outcome_of_a_retried_approval() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     let line = |line: &str| script::parse(line).expect("an action");
     for setting in ["settle s 1 5", "audit s 1 a1"] {
         assert!(cluster.act(line(setting)).refusal().is_none());
@@ -161,7 +171,7 @@ fn a_replaced_auditor_still_gets_the_outcome_of_a_retried_approval() {
 #[test]
 fn the_running_digest_covers_all_earlier_outcomes() {
     let after = |first: &str| {
-        let mut cluster = Cluster::with_rules(1);
+        let mut cluster = Cluster::newest();
         for line in [first, "settle b 1 5"] {
             cluster.act(script::parse(line).expect("an action"));
         }
@@ -175,8 +185,12 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: test_size::quick_or_full(30, 150), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn restoring_a_snapshot_and_replaying_the_rest_equals_a_full_replay(choices in choices(), cut in any::<prop::sample::Index>()) {
-        let cluster = history(&choices);
+    fn restoring_a_snapshot_and_replaying_the_rest_equals_a_full_replay(
+        rules in mostly_newest_rules(),
+        choices in choices(),
+        cut in any::<prop::sample::Index>(),
+    ) {
+        let cluster = history(rules, &choices);
         let (head, tail) = cluster.log.split_at(cut.index(cluster.log.len()));
         let (before, _) = replayed(Ledger::new(), head);
         let (live, answers) = replayed(Ledger::restore(&before.snapshot()).expect("our own snapshot"), tail);
@@ -186,9 +200,10 @@ proptest! {
         prop_assert_eq!(live.state(), cluster.ledger.state());
     }
 
+    /// [`Memory`] knows only the events of rules 1. The shadow ledger's tests check this for later rules.
     #[test]
-    fn exported_events_rebuild_the_same_state_as_live_events(choices in choices()) {
-        let cluster = history(&choices);
+    fn under_rules_1_exported_events_rebuild_the_same_state_as_live_events(choices in choices()) {
+        let cluster = history(1, &choices);
         let mut live = Memory::default();
         let (_, applied) = replayed(Ledger::new(), &cluster.log);
         applied.into_iter().flat_map(|applied| applied.events).for_each(|event| live.take(event));
@@ -199,11 +214,12 @@ proptest! {
 
     #[test]
     fn damaged_bytes_are_refused_and_change_nothing_else(
+        rules in mostly_newest_rules(),
         choices in choices(),
         damage in proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>(), 0..4u8), 1..6),
         victim in any::<prop::sample::Index>(),
     ) {
-        let mut cluster = history(&choices);
+        let mut cluster = history(rules, &choices);
         let (_, bytes) = cluster.log[victim.index(cluster.log.len())].clone();
         let bytes = damaged(bytes, &damage);
         let decoded = Entry::decode(&bytes);
@@ -232,7 +248,7 @@ proptest! {
 
     #[test]
     fn arbitrary_bytes_cause_no_panic(entries in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..300), 1..8)) {
-        let mut cluster = Cluster::with_rules(1);
+        let mut cluster = Cluster::newest();
         for mut bytes in entries {
             let _ = Ledger::restore(&bytes);
             let _ = Entry::decode(&bytes);
@@ -249,10 +265,11 @@ proptest! {
     /// escapes its bounds.
     #[test]
     fn extreme_actions_get_an_outcome_without_a_panic(
+        rules in mostly_newest_rules(),
         choices in choices(),
         damage in proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>(), 0..4u8), 1..3),
     ) {
-        let mut cluster = history(&choices);
+        let mut cluster = history(rules, &choices);
         let mut witness = InvariantChecker::new();
         let (mut ledger, log) = (Ledger::new(), cluster.log.clone());
         for (index, bytes) in &log {
@@ -274,10 +291,11 @@ proptest! {
     /// never a panic.
     #[test]
     fn forged_snapshots_do_not_panic(
+        rules in mostly_newest_rules(),
         choices in choices(),
         damage in proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>(), 0..4u8), 1..4),
     ) {
-        let cluster = history(&choices);
+        let cluster = history(rules, &choices);
         let mut content = cluster.ledger.snapshot();
         content.truncate(content.len() - 32);
         let mut content = damaged(content, &damage);
@@ -427,7 +445,7 @@ impl Memory {
 
 #[test]
 fn an_invalid_snapshot_is_refused_with_its_reason() {
-    let good = Cluster::with_rules(1).ledger.snapshot();
+    let good = Cluster::newest().ledger.snapshot();
     assert!(Ledger::restore(&good).is_ok());
     let mut version = good.clone();
     version[0] = 99;
@@ -443,7 +461,7 @@ fn an_invalid_snapshot_is_refused_with_its_reason() {
 
 #[test]
 fn an_index_is_applied_once() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     let envelope = cluster.envelope(script::parse("settle pv 1 5").expect("an action"));
     let entry = Entry {
         at: Default::default(),
@@ -460,7 +478,7 @@ fn an_index_is_applied_once() {
 
 #[test]
 fn attestations_ticks_and_memberships_leave_the_running_digest_alone() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     cluster.act(script::parse("settle pv 1 5").expect("an action"));
     cluster.act(script::parse("seal pv 1").expect("an action"));
     let state = cluster.ledger.state();
@@ -480,8 +498,12 @@ fn attestations_ticks_and_memberships_leave_the_running_digest_alone() {
 }
 
 #[test]
-fn under_rules_4_a_membership_entry_drops_only_revoked_voters() {
-    for (rules, expected) in [(3, [true, false, false]), (4, [true, true, false])] {
+fn from_rules_4_on_a_membership_entry_drops_only_revoked_voters() {
+    for (rules, expected) in [
+        (3, [true, false, false]),
+        (4, [true, true, false]),
+        (NEWEST, [true, true, false]),
+    ] {
         let mut cluster = Cluster::with_rules(rules);
         assert_eq!(
             cluster.act(ledger::Action::RevokeNode { node: 3 }).refusal(),
@@ -499,7 +521,7 @@ fn under_rules_4_a_membership_entry_drops_only_revoked_voters() {
 
 #[test]
 fn a_time_jump_preserves_the_remaining_lifetime_of_a_nonce() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     let envelope = cluster.envelope(script::parse("settle pv 1 5").expect("an action"));
     cluster.submit(envelope.clone());
     cluster.now += 10_000;
@@ -527,7 +549,7 @@ fn a_time_jump_preserves_the_remaining_lifetime_of_a_nonce() {
 #[test]
 fn a_log_begins_with_one_genesis() {
     let mut empty = Ledger::new();
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     let envelope = cluster.envelope(script::parse("settle pv 1 5").expect("an action"));
     let before = empty.apply(
         1,
@@ -539,9 +561,7 @@ fn a_log_begins_with_one_genesis() {
         },
     );
     assert_eq!(before.answers[0].outcome.refusal(), Some(&Refusal::NoGenesis {}));
-    let second = cluster.apply(Body::Genesis {
-        genesis: crate::common::genesis(5),
-    });
+    let second = cluster.apply(Body::founding(crate::common::genesis(5)));
     assert_eq!(
         second.outcome.as_ref().and_then(|o| o.refusal()),
         Some(&Refusal::GenesisExists {})
@@ -552,7 +572,7 @@ fn a_log_begins_with_one_genesis() {
         2,
         &Entry {
             at: Default::default(),
-            body: Body::Genesis { genesis: twice },
+            body: Body::founding(twice),
         },
     );
     assert_eq!(

@@ -134,7 +134,7 @@ fn ordinary_changes_leave_sealed_epochs_alone() {
 }
 
 #[test]
-fn using_up_a_lifetime_cap_corrects_no_earlier_epoch() {
+fn under_rules_2_using_up_a_lifetime_cap_corrects_no_earlier_epoch() {
     let mut cluster = sealed(
         2,
         &[
@@ -149,8 +149,8 @@ fn using_up_a_lifetime_cap_corrects_no_earlier_epoch() {
 
 #[test]
 fn a_check_counts_only_if_nothing_changed_meanwhile() {
-    let mut cluster = sealed(2, SALES);
-    restart(&mut cluster);
+    let mut cluster = sealed(NEWEST, SALES);
+    run(&mut cluster, &["order roof b a since=1"]);
     let epochs = cluster.ledger.unchecked_epochs(ALL);
     let revisions: Vec<_> = epochs
         .iter()
@@ -194,7 +194,6 @@ fn firm_contracts_are_due_without_values_but_not_since_1970() {
             created,
             ..genesis(3)
         });
-        assert_eq!(cluster.adopt(NEWEST).refusal(), None);
         run(&mut cluster, lines);
         let epochs: Vec<u64> = cluster
             .ledger

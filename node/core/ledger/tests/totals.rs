@@ -12,7 +12,7 @@ fn act(cluster: &mut Cluster, line: &str) -> Applied {
 
 /// A cluster in which a meter has reported the maximum amount `times` times.
 fn reported(times: usize) -> Cluster {
-    let mut cluster = Cluster::with_rules(2);
+    let mut cluster = Cluster::newest();
     let settlements = vec![format!("meter 7 {MAX_FIGURE} co2={MAX_FIGURE}"); times];
     act(&mut cluster, &format!("settle {}", settlements.join(",")));
     assert_eq!(cluster.booked.len(), times);

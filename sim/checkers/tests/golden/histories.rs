@@ -59,6 +59,7 @@ fn run(seed: u64, seen: &mut Seen) {
     let mut generator = ActionGenerator::draw(&mut rng, auditors.iter().map(public).collect());
     let adopts = rng.pick(&[None, Some(0), Some(ACTIONS / 3)]);
     let mut cluster = Cluster::with_rules(1);
+    generator.rules = cluster.ledger.rules();
     let (mut compared, mut read, mut invariants) = (Compared::new(), 0, InvariantChecker::new());
     let mut lines: Vec<String> = Vec::new();
     for number in 0..ACTIONS {

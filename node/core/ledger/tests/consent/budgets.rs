@@ -51,13 +51,13 @@ fn held(cluster: &Cluster, holder: u8) -> (u64, u64) {
 }
 
 #[test]
-fn the_horizon_begins_with_rules_4_and_the_admins_move_it() {
+fn the_horizon_begins_when_rules_3_are_left_and_the_admins_move_it() {
     let (cluster, last) = (&mut parties(3), NOW + 31 * 96);
     let far = values("b/flat", [NOW, last + 1]);
     assert_eq!(act(cluster, METERING, &far), "done");
     assert_eq!(set(cluster, None, Limit::HorizonEpochs, 0), "rules_too_old");
-    cluster.adopt(4);
-    assert_eq!(by_admins(cluster, &Action::AdoptRules { rules: 4 }), "done");
+    cluster.adopt(NEWEST);
+    assert_eq!(by_admins(cluster, &Action::AdoptRules { rules: NEWEST }), "done");
     assert_eq!(act(cluster, METERING, &far), "beyond_horizon");
     assert_eq!(held(cluster, METERING), (0, 0));
     assert_eq!(act(cluster, METERING, &values("b/flat", [last])), "done");
@@ -74,7 +74,7 @@ fn the_horizon_begins_with_rules_4_and_the_admins_move_it() {
 
 #[test]
 fn a_refused_envelope_succeeds_once_its_keys_epochs_are_sealed() {
-    let cluster = &mut parties(4);
+    let cluster = &mut parties(NEWEST);
     set(cluster, Some(METERING), Limit::MemoryBytes, 2 * FIRST_VALUE);
     assert_eq!(act(cluster, METERING, &values("b/flat", [NOW - 9, NOW])), "done");
     assert_eq!(held(cluster, METERING), (0, 2 * FIRST_VALUE));
@@ -97,7 +97,7 @@ fn a_refused_envelope_succeeds_once_its_keys_epochs_are_sealed() {
 
 #[test]
 fn corrections_cannot_grow_an_epoch_for_ever() {
-    let cluster = &mut parties(4);
+    let cluster = &mut parties(NEWEST);
     set(cluster, None, Limit::MemoryBytes, 10_000);
     let rounds = (0..20).take_while(|_| {
         act(cluster, NODE, &seal(NOW - 9));
@@ -108,7 +108,7 @@ fn corrections_cannot_grow_an_epoch_for_ever() {
 
 #[test]
 fn a_reading_is_charged_for_each_epoch_and_old_epochs_keep_a_fixed_charge() {
-    let cluster = &mut parties(4);
+    let cluster = &mut parties(NEWEST);
     set(cluster, None, Limit::MemoryBytes, 100_000);
     for (number, expected) in [(0, "done"), (NOW, "over_budget"), (1, "done")] {
         let reading = Action::UpdateReading {
@@ -125,7 +125,7 @@ fn a_reading_is_charged_for_each_epoch_and_old_epochs_keep_a_fixed_charge() {
 
 #[test]
 fn fresh_keys_bring_no_fresh_budget() {
-    let cluster = &mut parties(4);
+    let cluster = &mut parties(NEWEST);
     let budget = held(cluster, BUYER).0 + 4096;
     set(cluster, Some(BUYER), Limit::MemoryBytes, budget);
     let reader = |seed| grant(seed, Role::Reader, "b/");
@@ -145,7 +145,7 @@ fn fresh_keys_bring_no_fresh_budget() {
 
 #[test]
 fn the_outcome_budget_recovers_by_the_retry_time_in_the_refusal() {
-    let cluster = &mut parties(4);
+    let cluster = &mut parties(NEWEST);
     set(cluster, Some(METERING), Limit::OutcomeBytes, 900);
     let value = values("b/flat", [NOW]);
     assert_eq!(

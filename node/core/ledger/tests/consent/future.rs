@@ -1,5 +1,5 @@
-//! Rules 3: one side can't empty a confirmed contract or block another party, and ordinary business doesn't
-//! wait.
+//! From rules 3 on, one side can't empty a confirmed contract or block another party, and ordinary business
+//! doesn't wait.
 
 use ledger::model::contract::LAST_PRIORITY;
 use phrases::{Says as _, phrase};
@@ -156,7 +156,10 @@ fn a_new_pool_member_needs_no_consent_while_the_shares_fit() {
         ([Some(600_000), Some(400_001)], DEFERRED),
         ([Some(600_000), None], DEFERRED),
     ] {
-        let (cluster, [old, new]) = (&mut parties(3), shares.map(|share| Delivery::Shared { share }));
+        let (cluster, [old, new]) = (
+            &mut parties(NEWEST),
+            shares.map(|share| Delivery::Shared { share }),
+        );
         agree(
             cluster,
             [SELLER, BUYER],
@@ -189,7 +192,7 @@ fn a_new_pool_member_needs_no_consent_while_the_shares_fit() {
 
 #[test]
 fn a_revoked_member_leaves_its_group() {
-    let (cluster, grant) = (&mut parties(3), grant(THIRD, Role::Member, "b/flat"));
+    let (cluster, grant) = (&mut parties(NEWEST), grant(THIRD, Role::Member, "b/flat"));
     act(cluster, BUYER, &Action::Grant { grant: grant.clone() });
     act(cluster, THIRD, &rule("c/shop", Some("b/flat"), None));
     agree(
@@ -252,11 +255,15 @@ fn a_proposal_lapses_with_time_with_its_key_and_with_its_proposers_changes() {
         ),
     ];
     for (place, (event, expected)) in events.into_iter().enumerate() {
-        for rules in [2, 3] {
+        // A proposal that was made under rules 2 can lapse once they are left.
+        for rules in [2, NEWEST] {
             let (cluster, offer) = (&mut parties(rules), terms("ppa", "b/flat", Delivery::Matched));
             act(cluster, SELLER, &propose(&offer));
-            cluster.adopt(3);
-            assert_eq!(act(cluster, ADMINS[1], &Action::AdoptRules { rules: 3 }), "done");
+            cluster.adopt(NEWEST);
+            assert_eq!(
+                act(cluster, ADMINS[1], &Action::AdoptRules { rules: NEWEST }),
+                "done"
+            );
             event(cluster);
             assert_eq!(act(cluster, BUYER, &confirm(&offer)), expected, "event {place}");
         }
@@ -265,7 +272,7 @@ fn a_proposal_lapses_with_time_with_its_key_and_with_its_proposers_changes() {
 
 #[test]
 fn a_proposal_discloses_only_its_proposers_side() {
-    let cluster = &mut parties(3);
+    let cluster = &mut parties(NEWEST);
     act(
         cluster,
         SELLER,
@@ -290,7 +297,7 @@ fn a_proposal_discloses_only_its_proposers_side() {
 
 #[test]
 fn no_party_blocks_another() {
-    let cluster = &mut parties(3);
+    let cluster = &mut parties(NEWEST);
     let sized = |name, delivery, energy: i64, price: i64| {
         let (energy, price) = (
             Wh::new(energy).expect("in range"),
@@ -358,7 +365,7 @@ fn no_party_blocks_another() {
 
 #[test]
 fn a_members_contracts_with_itself_neither_drain_nor_bind_its_group() {
-    let (cluster, grant) = (&mut parties(3), grant(THIRD, Role::Member, "a/group"));
+    let (cluster, grant) = (&mut parties(NEWEST), grant(THIRD, Role::Member, "a/group"));
     agree(
         cluster,
         [SELLER, BUYER],
@@ -394,7 +401,7 @@ fn a_members_contracts_with_itself_neither_drain_nor_bind_its_group() {
 
 #[test]
 fn a_seller_with_unmetered_supply_must_propose_and_so_disclose_it() {
-    let cluster = &mut parties(3);
+    let cluster = &mut parties(NEWEST);
     act(
         cluster,
         SELLER,

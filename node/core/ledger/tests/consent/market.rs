@@ -6,7 +6,7 @@ use crate::market::{TERMS, admit, list, open, set};
 
 #[test]
 fn members_sign_their_own_orders_and_the_market_consents_to_changes_of_the_past() {
-    let (cluster, at) = (&mut parties(4), NOW + 1);
+    let (cluster, at) = (&mut parties(NEWEST), NOW + 1);
     let offer = set([list("c/m", "a/group", at, 1, &[(-500, 0)])]);
     let bid = set([list("c/m", "b/flat", at, 1, &[(500, 9)])]);
     for (stranger, operator, action) in [

@@ -42,7 +42,7 @@ fn drawn(cluster: &Cluster, at: u64) -> i64 {
 
 #[test]
 fn only_the_metering_party_changes_the_direction_of_a_meter() {
-    let cluster = &mut parties(3);
+    let cluster = &mut parties(NEWEST);
     read(cluster, NOW, 0);
     assert_eq!(
         act(cluster, BUYER, &rule("b/flat", Some("b/group"), None)),
@@ -71,7 +71,7 @@ fn only_the_metering_party_changes_the_direction_of_a_meter() {
 
 #[test]
 fn readings_continue_after_an_exchange() {
-    let cluster = &mut parties(3);
+    let cluster = &mut parties(NEWEST);
     let exchange = |at| {
         let (meter, time, reading) = register(at, 0);
         Action::ExchangeMeter { meter, time, reading }
@@ -96,10 +96,11 @@ fn an_allowance_covers_its_epochs_and_sums_once_and_for_thirty_days() {
     let request = Action::AllowValues {
         allowances: vec![allowance],
     };
-    act(cluster, METERING, &request);
-    let cosign = Action::Cosign {
-        action: request.digest(),
+    let envelope = cluster.signed(&key(METERING), request);
+    let Outcome::Pending { action: alias, .. } = cluster.submit(envelope) else {
+        panic!("an allowance needs consent");
     };
+    let cosign = Action::Cosign { action: alias };
     assert_eq!(
         [THIRD, SELLER, BUYER].map(|signer| act(cluster, signer, &cosign)),
         ["missing_role", r#"waits for ["b/flat"] or 2 admins"#, "done"]

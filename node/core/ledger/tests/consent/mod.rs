@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
+use ledger::state::rules_version::NEWEST;
 use ledger::{
     Action, AssetId, Body, Epoch, Genesis, GramsCo2, Grant, Ledger, MicroCurrency, Outcome, Role, Settlement,
     Wh,
@@ -136,7 +137,7 @@ fn parties(rules: u32) -> Cluster {
     let mut cluster = Cluster {
         ledger: Ledger::new(),
         now: NOW * 900_000,
-        ..Cluster::with_rules(1)
+        ..Cluster::newest()
     };
     cluster.apply(Body::founding(genesis.jointly(rules)));
     for (holder, role, scope) in [
@@ -168,15 +169,15 @@ fn parties(rules: u32) -> Cluster {
 
 /// The same, with the contract `ppa` from the group to the flat.
 fn trading(delivery: Delivery) -> Cluster {
-    let (mut cluster, terms) = (parties(2), terms("ppa", "b/flat", delivery));
+    let (mut cluster, terms) = (parties(NEWEST), terms("ppa", "b/flat", delivery));
     act(&mut cluster, SELLER, &propose(&terms));
     assert_eq!(act(&mut cluster, BUYER, &confirm(&terms)), "from 0");
     cluster
 }
 
-/// A matched `ppa` under rules 3.
+/// A matched `ppa` without a date, which its notice protects.
 fn protected() -> Cluster {
-    let mut cluster = parties(3);
+    let mut cluster = parties(NEWEST);
     assert_eq!(
         agree(
             &mut cluster,
@@ -288,7 +289,7 @@ fn delivered(cluster: &Cluster, contract: &str, at: u64, drawn: &[(&str, i64)]) 
 
 #[test]
 fn only_the_other_side_confirms_and_only_these_terms_and_only_once() {
-    let (cluster, ppa) = (&mut parties(2), terms("ppa", "b/flat", Delivery::Matched));
+    let (cluster, ppa) = (&mut parties(NEWEST), terms("ppa", "b/flat", Delivery::Matched));
     let add = Action::AddContract {
         terms: ppa.clone(),
         status: Status::Active,
@@ -365,9 +366,10 @@ fn backdated_changes_need_the_counterparties_or_a_majority_of_the_admins() {
         status: Status::Active,
         priority: 0,
     };
+    // A firm contract has no protection, so these changes concern only its past.
     for action in [rule("a/roof", None, Some(NOW)), own_sale] {
         for consenting in [&[BUYER][..], &ADMINS[1..]] {
-            let cluster = &mut trading(Delivery::Matched);
+            let cluster = &mut trading(Delivery::Firm);
             assert_eq!(act(cluster, BUYER, &action), "missing_role");
             assert_eq!(
                 act(cluster, SELLER, &action),
@@ -382,15 +384,28 @@ fn backdated_changes_need_the_counterparties_or_a_majority_of_the_admins() {
             );
         }
     }
-    let cluster = &mut trading(Delivery::Matched);
+    let cluster = &mut trading(Delivery::Firm);
     assert_eq!(act(cluster, SELLER, &rule("a/roof", None, None)), "from 10001");
     assert_eq!(act(cluster, THIRD, &rule("c/shop", None, Some(0))), "from 0");
 }
 
 #[test]
+fn no_admins_stand_in_if_a_backdated_change_also_touches_a_protected_contract() {
+    let cluster = &mut trading(Delivery::Matched);
+    let leave = rule("a/roof", None, Some(NOW));
+    for signer in [SELLER, ADMINS[0], ADMINS[1]] {
+        assert_eq!(
+            act(cluster, signer, &leave),
+            r#"waits for ["b/flat"] or 0 admins"#
+        );
+    }
+    assert_eq!(act(cluster, BUYER, &leave), format!("from {NOW}"));
+}
+
+#[test]
 fn a_backdated_contract_needs_the_earlier_buyer_and_keeps_its_own_confirmation() {
     let (cluster, second) = (
-        &mut trading(Delivery::Matched),
+        &mut trading(Delivery::Firm),
         terms("second", "c/shop", Delivery::Firm),
     );
     act(cluster, SELLER, &propose(&second));

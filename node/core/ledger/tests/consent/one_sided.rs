@@ -145,7 +145,7 @@ fn is_changed(rules: u32, seed: u64) -> bool {
 #[test]
 fn one_sided_calls_change_no_delivery_during_the_notice() {
     assert_eq!(
-        (0..test_size::quick_or_full(20, 200)).find(|seed| is_changed(3, *seed)),
+        (0..test_size::quick_or_full(20, 200)).find(|seed| is_changed(NEWEST, *seed)),
         None
     );
 }
@@ -153,7 +153,7 @@ fn one_sided_calls_change_no_delivery_during_the_notice() {
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
 fn one_sided_calls_change_no_delivery_in_many_more_random_markets() {
-    assert_eq!((200..3000).find(|seed| is_changed(3, *seed)), None);
+    assert_eq!((200..3000).find(|seed| is_changed(NEWEST, *seed)), None);
 }
 
 #[test]

@@ -57,7 +57,7 @@ fn own_sale(delivery: Delivery, valid_from: Option<u64>) -> Action {
 #[test]
 fn a_dated_contract_waits_for_a_tenant_with_an_order_or_a_fill() {
     for (has_buyer, elapsed, is_protected) in [(false, 0, true), (true, 2, true), (false, 2, false)] {
-        let (cluster, contract) = (&mut ordered(5), own_sale(Delivery::Matched, Some(TRADED)));
+        let (cluster, contract) = (&mut ordered(NEWEST), own_sale(Delivery::Matched, Some(TRADED)));
         if has_buyer {
             act(
                 cluster,
@@ -78,7 +78,7 @@ fn a_dated_contract_waits_for_a_tenant_with_an_order_or_a_fill() {
 
 #[test]
 fn an_undated_contract_is_deferred_by_at_most_two_days() {
-    let (cluster, contract) = (&mut ordered(5), own_sale(Delivery::AsAvailable, None));
+    let (cluster, contract) = (&mut ordered(NEWEST), own_sale(Delivery::AsAvailable, None));
     for at in [NOW + 191, NOW + 192, NOW + 400] {
         assert_eq!(offer(cluster, at), "done");
     }
@@ -92,10 +92,14 @@ fn an_undated_contract_is_deferred_by_at_most_two_days() {
 fn other_changes_and_those_under_rules_4_need_no_consent() {
     for (rules, action, first) in [
         (4, own_sale(Delivery::Matched, Some(TRADED)), TRADED),
-        (5, own_sale(Delivery::Matched, Some(TRADED + 1)), TRADED + 1),
-        (5, own_sale(Delivery::Firm, Some(TRADED)), TRADED),
-        (5, add(sale("ppa", "a/roof", "a/shop", Delivery::Matched), 1), 0),
-        (5, rule("a/group", Some("a/street"), Some(TRADED)), TRADED),
+        (NEWEST, own_sale(Delivery::Matched, Some(TRADED + 1)), TRADED + 1),
+        (NEWEST, own_sale(Delivery::Firm, Some(TRADED)), TRADED),
+        (
+            NEWEST,
+            add(sale("ppa", "a/roof", "a/shop", Delivery::Matched), 1),
+            0,
+        ),
+        (NEWEST, rule("a/group", Some("a/street"), Some(TRADED)), TRADED),
     ] {
         assert_eq!(
             act(&mut ordered(rules), LANDLORD, &action),
@@ -129,7 +133,7 @@ fn activating_reviving_or_confirming_a_contract_needs_the_same_consent() {
             format!("from {TRADED}"),
         ),
     ] {
-        let cluster = &mut house(5);
+        let cluster = &mut house(NEWEST);
         act(cluster, LANDLORD, &own_sale(Delivery::Matched, None));
         act(cluster, LANDLORD, &change(stop, None));
         assert_eq!(offer(cluster, TRADED), "done");
@@ -137,20 +141,20 @@ fn activating_reviving_or_confirming_a_contract_needs_the_same_consent() {
     }
     let terms = sale("ppa", "a/group", "c/shop", Delivery::Matched);
     assert_eq!(
-        agree(&mut ordered(5), [LANDLORD, THIRD], &terms, 1),
+        agree(&mut ordered(NEWEST), [LANDLORD, THIRD], &terms, 1),
         deferred(TRADED + 1)
     );
     // A tenant that proposed the contract has consented to it.
     let terms = sale("ppa", "a/group", "b/flat", Delivery::Matched);
     assert_eq!(
-        agree(&mut ordered(5), [TENANT, LANDLORD], &terms, 1),
+        agree(&mut ordered(NEWEST), [TENANT, LANDLORD], &terms, 1),
         format!("from {}", NOW + 1)
     );
 }
 
 #[test]
 fn moving_the_house_below_a_contract_needs_it_too_even_through_a_new_asset() {
-    let cluster = &mut ordered(5);
+    let cluster = &mut ordered(NEWEST);
     act(
         cluster,
         LANDLORD,

@@ -1,4 +1,4 @@
-//! Under rules 6, a pool stays whole whatever happens between signing an action and executing it.
+//! From rules 6 on, a pool stays whole whatever happens between signing an action and executing it.
 
 use ledger::Refusal;
 use ledger::model::contract::POOL_PRIORITY;
@@ -50,7 +50,7 @@ fn priority(cluster: &Cluster, name: &str) -> i64 {
 
 #[test]
 fn no_change_raises_the_shares_above_the_whole() {
-    let cluster = &mut Cluster::with_rules(6);
+    let cluster = &mut Cluster::newest();
     let add = |name, share, first| new(shared(name, Some(share), first), POOL_PRIORITY);
     assert_eq!(gateway(cluster, add("inn", 600_000, 10)), "from 10");
     assert_eq!(gateway(cluster, add("forge", 400_000, 10)), "from 10");
@@ -78,7 +78,7 @@ fn no_change_raises_the_shares_above_the_whole() {
 
 #[test]
 fn a_batch_may_round_its_shares_and_is_refused_at_the_first_that_is_too_much() {
-    let cluster = &mut Cluster::with_rules(6);
+    let cluster = &mut Cluster::newest();
     let sixths = |count| Action::AddContracts {
         contracts: (0..count)
             .map(|number| new(shared(&format!("k{number}"), Some(166_667), 0), 1))
@@ -110,7 +110,7 @@ fn a_pool_that_broke_under_rules_5_can_be_mended() {
         );
     }
 
-    cluster.adopt(6);
+    cluster.adopt(NEWEST);
     assert_eq!(
         gateway(cluster, new(shared("shop", Some(1_000), 0), POOL_PRIORITY)),
         "pool_split"
@@ -121,7 +121,7 @@ fn a_pool_that_broke_under_rules_5_can_be_mended() {
 
 #[test]
 fn a_contract_is_not_revived_apart_from_its_pool() {
-    let cluster = &mut Cluster::with_rules(6);
+    let cluster = &mut Cluster::newest();
     gateway(cluster, new(shared("ben", None, 0), 2));
     gateway(cluster, new(shared("cat", None, 0), POOL_PRIORITY));
     assert_eq!(gateway(cluster, order(&["cat"], 20)), "pool_split");
@@ -134,7 +134,7 @@ fn a_contract_is_not_revived_apart_from_its_pool() {
 
 #[test]
 fn a_contract_is_not_revived_beside_a_successor_that_an_order_has_parted_from_it() {
-    let cluster = &mut Cluster::with_rules(6);
+    let cluster = &mut Cluster::newest();
     gateway(cluster, new(shared("ben", None, 0), 1));
     gateway(cluster, dated("ben", Change::Cancel, 10));
     gateway(cluster, new(shared("cat", None, 20), POOL_PRIORITY));
@@ -148,7 +148,7 @@ fn a_contract_is_not_revived_beside_a_successor_that_an_order_has_parted_from_it
 
 #[test]
 fn proposals_join_one_pool_and_an_order_that_waited_cannot_split_it() {
-    let cluster = &mut parties(6);
+    let cluster = &mut parties(NEWEST);
     let offer = |terms: &Terms| Action::ProposeContract {
         terms: terms.clone(),
         priority: POOL_PRIORITY,

@@ -1,4 +1,4 @@
-//! Under rules 6, no digest that a party sees confirms a guess of another's meter value.
+//! From rules 6 on, no digest that a party sees confirms a guess of another's meter value.
 
 use ledger::crypto::merkle;
 use ledger::query::certificate::Proof;
@@ -40,7 +40,7 @@ fn leaves_are_salted_from_the_adoption_on() {
     assert_eq!(old.path.hashes, [merkle::leaf(&neighbour.seal.digest())]);
     assert_eq!(old.path.salt, None);
 
-    cluster.adopt(6);
+    cluster.adopt(NEWEST);
     let [mut own, neighbour] = neighbours(cluster, 2);
     assert!(leads_to_root(&own) && leads_to_root(&neighbour));
     assert_ne!(own.path.hashes, [merkle::leaf(&neighbour.seal.digest())]);
@@ -73,12 +73,12 @@ fn the_running_digest_depends_on_more_than_a_predictable_request() {
 
     // Another expiry changes nothing but the signature.
     assert_eq!(state_after(5, 1_000), state_after(5, 2_000));
-    assert_ne!(state_after(6, 1_000), state_after(6, 2_000));
+    assert_ne!(state_after(NEWEST, 1_000), state_after(NEWEST, 2_000));
 }
 
 #[test]
 fn pending_values_are_known_only_by_their_alias() {
-    let cluster = &mut parties(6);
+    let cluster = &mut parties(NEWEST);
     agree(
         cluster,
         [SELLER, BUYER],

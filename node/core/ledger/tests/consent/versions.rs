@@ -38,12 +38,16 @@ fn with_third(seller: &str, operator: u8) -> Cluster {
 }
 
 #[test]
+fn rules_2_have_no_versions() {
+    let cluster = &mut parties(2);
+    let ppa = terms("ppa", "b/flat", Delivery::Matched);
+    assert_eq!(agree(cluster, [SELLER, BUYER], &ppa, 1), "from 0");
+    assert_eq!(act(cluster, SELLER, &version(2, 500, None)), "rules_too_old");
+}
+
+#[test]
 fn a_version_needs_both_sides_and_begins_after_the_last_signature() {
     let (cluster, action) = (&mut protected(), version(2, 500, None));
-    assert_eq!(
-        act(&mut trading(Delivery::Matched), SELLER, &action),
-        "rules_too_old"
-    );
     assert_eq!(act(cluster, THIRD, &action), "missing_role");
 
     let rival = version(2, 700, None);
@@ -101,7 +105,7 @@ fn another_energy_waits_for_a_protected_buyer_even_if_only_a_dropped_version_has
 
 #[test]
 fn a_version_keeps_to_the_bounds_and_counts_for_them() {
-    let cluster = &mut parties(3);
+    let cluster = &mut parties(NEWEST);
     agree(
         cluster,
         [SELLER, BUYER],

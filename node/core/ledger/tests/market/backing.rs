@@ -54,9 +54,9 @@ fn settle(cluster: &mut Cluster, member: &str, lines: &[&str]) -> Option<i64> {
 fn a_member_trades_what_a_contract_leaves_without_imbalance() {
     for (member, lines) in CASES {
         // The first seal decides, not the clearing. In the replay, the epoch is archived during the adoption.
-        for rules in [4, 5] {
+        for rules in [4, NEWEST] {
             let cluster = &mut cleared_under(rules);
-            cluster.adopt(5);
+            cluster.adopt(NEWEST);
             assert_eq!(settle(cluster, member, lines), Some(1_000), "{lines:?}");
             assert!(storage::replay(cluster) >= 2);
         }
@@ -68,7 +68,7 @@ fn an_epoch_of_rules_4_keeps_its_imbalance_in_corrections() {
     for (member, lines) in CASES {
         let cluster = &mut cleared_under(4);
         assert_eq!(settle(cluster, member, lines), Some(0), "{lines:?}");
-        cluster.adopt(5);
+        cluster.adopt(NEWEST);
         assert_eq!(
             settle(cluster, member, &["total other 3 7"]),
             Some(0),

@@ -49,7 +49,8 @@ fn cases() -> impl Strategy<Value = Case> {
     });
     let drawn = prop::array::uniform2(prop::array::uniform6(-1_000..1_000_i64));
     (
-        prop_oneof![1 => Just(4), 3 => Just(5)],
+        // Epochs that keep rules 4 back their fills differently.
+        prop_oneof![1 => Just(4), 3 => Just(NEWEST)],
         terms,
         prop::array::uniform6(0..6_usize),
         lists.prop_shuffle(),
@@ -309,7 +310,7 @@ proptest! {
         mut case in cases(),
         trades in prop::array::uniform6(prop::bool::weighted(0.7)),
     ) {
-        (case.rules, case.terms.max_energy) = (5, 99_000);
+        (case.rules, case.terms.max_energy) = (NEWEST, 99_000);
         let sales = case.exact_sales(&case.play([].iter(), &case.drawn[1..]).ledger, trades);
         let traders = MEMBERS.into_iter().zip(sales).filter(|(_, sale)| *sale != 0);
         // The outsiders take whatever the members don't trade with each other.

@@ -7,6 +7,7 @@ mod storage;
 
 use crate::common::{Cluster, attestation, node_key, script};
 use ledger::market::{ClosedBook, MarketKind, MarketTerms, Order, OrderList, Placed, PriceRule, Side};
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Applied, AssetId, Body, Digest, Epoch, Signature};
 use serde_json::{Value, from_value, json};
 
@@ -83,7 +84,7 @@ fn run(cluster: &mut Cluster, actions: impl IntoIterator<Item = Action>) {
 
 /// A cluster in epoch 0 with the market `m`.
 fn market(terms: MarketTerms, members: &[&str]) -> Cluster {
-    market_under(5, terms, members)
+    market_under(NEWEST, terms, members)
 }
 
 fn market_under(rules: u32, terms: MarketTerms, members: &[&str]) -> Cluster {

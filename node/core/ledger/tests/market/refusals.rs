@@ -126,7 +126,7 @@ fn changes_apply_beyond_the_horizon() {
 
 #[test]
 fn from_rules_5_a_market_without_members_changes_from_the_next_epoch() {
-    for (rules, first) in [(4, 5), (5, 1)] {
+    for (rules, first) in [(4, 5), (5, 1), (NEWEST, 1)] {
         let cluster = &mut market_under(rules, TERMS, &[]);
         for action in [
             open("m", MarketTerms { k: 0, ..TERMS }),
@@ -149,7 +149,7 @@ fn a_suspended_member_can_only_cancel_and_its_orders_still_clear() {
     let order = |market, asset, at| set([list(market, asset, at, 5, &[(-1, 0)])]);
     run(cluster, [pair(3), pair(4), open("n", TERMS), admit("n", &["s"])]);
     assert_eq!(code(cluster, suspend("m", &["s"])), "rules_too_old");
-    cluster.adopt(5);
+    cluster.adopt(NEWEST);
     for (action, expected) in [
         (suspend("x", &[]), "unknown_market"),
         (suspend("m", &["b", "x"]), "not_admitted"),
@@ -174,7 +174,7 @@ fn a_suspended_member_can_only_cancel_and_its_orders_still_clear() {
 fn an_epoch_of_rules_2_is_not_traded() {
     let cluster = &mut Cluster::with_rules(2);
     run(cluster, ["total s 3 -5, b 3 5", "epoch 3"].map(line));
-    cluster.adopt(4);
+    cluster.adopt(NEWEST);
     run(cluster, [open("m", TERMS), admit("m", &["s", "b"]), pair(2)]);
     assert_eq!(code(cluster, pair(3)), "market_closed");
 }

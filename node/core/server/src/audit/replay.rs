@@ -334,7 +334,7 @@ mod tests {
 
     /// Audits a log in which two voters have signed a run, with another root if `is_forged`.
     fn audit(is_forged: bool) -> Result<Report, AuditError> {
-        let mut cluster = Cluster::with_rules(3);
+        let mut cluster = Cluster::newest();
         cluster.now = example::EPOCHS.end * 900_000;
         let layout = example::apply(&cluster.ledger, &example::terms());
         for action in layout.into_iter().chain(example::sealed_values(example::EPOCHS)) {
