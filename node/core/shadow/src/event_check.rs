@@ -355,15 +355,15 @@ mod tests {
         ]
     }
 
-    fn applied() -> (Entry, Applied) {
+    fn applied(rules: u32) -> (Entry, Applied) {
         let (key, public) = testing::key();
         let mut ledger = Ledger::new();
         let entry = |body| Entry {
             at: Timestamp::ZERO,
             body,
         };
-        let genesis = testing::genesis();
-        ledger.apply(1, &entry(Body::Genesis { genesis }));
+        let genesis = testing::genesis().with_rules(rules);
+        ledger.apply(1, &entry(Body::founding(genesis)));
         let cluster = ledger.cluster();
         let life = Timestamp::ZERO.plus(60_000);
         let envelopes = (0..).zip(everything(&public)).map(|(n, action)| {
@@ -385,7 +385,14 @@ mod tests {
                 asset: asset.clone(),
                 rule: Rule::default(),
             }],
-            Event::ContractSet { contract } => {
+            Event::RuleSetFrom {
+                asset, valid_from, ..
+            } => vec![Event::RuleSetFrom {
+                asset: asset.clone(),
+                rule: Rule::default(),
+                valid_from: *valid_from,
+            }],
+            Event::ContractSet { contract } | Event::ContractSetFrom { contract, .. } => {
                 let mut all = vec![contract.clone()];
                 // Alter only fields that the action sets. The shadow ledger, not this check, verifies that
                 // the others stay unchanged.
@@ -402,9 +409,13 @@ mod tests {
                     terms.terms.price = MicroCurrency::new(6).expect("small");
                     all.push(terms);
                 }
-                all.into_iter()
-                    .map(|contract| Event::ContractSet { contract })
-                    .collect()
+                let set = |contract| match *event {
+                    Event::ContractSetFrom { valid_from, .. } => {
+                        Event::ContractSetFrom { contract, valid_from }
+                    }
+                    _ => Event::ContractSet { contract },
+                };
+                all.into_iter().map(set).collect()
             }
             Event::AuditRuleSet { asset, rule } => {
                 let mut rules = vec![rule.clone(), rule.clone()];
@@ -431,7 +442,16 @@ mod tests {
 
     #[test]
     fn events_are_accepted_only_if_they_match_the_logged_actions() {
-        let (entry, applied) = applied();
+        assert_only_true_events_are_accepted(ledger::state::rules_version::NEWEST);
+    }
+
+    #[test]
+    fn the_undated_events_of_rules_1_are_accepted_only_if_they_match() {
+        assert_only_true_events_are_accepted(1);
+    }
+
+    fn assert_only_true_events_are_accepted(rules: u32) {
+        let (entry, applied) = applied(rules);
         let of = |events: &[Event]| {
             let applied = Applied {
                 events: events.to_vec(),

@@ -2,6 +2,7 @@
 
 use ed25519_dalek::SigningKey;
 use ledger::market::{MarketKind, MarketTerms, Order, OrderList, PriceRule, Side};
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, AssetId, Epoch, Genesis, PublicKey, Timestamp};
 
 /// The test key pair.
@@ -46,7 +47,7 @@ pub(crate) fn order_list(market: AssetId, asset: AssetId, epoch: Epoch, energy: 
     }
 }
 
-/// The genesis of the test cluster.
+/// The genesis of the test cluster, which names the newest rules.
 pub(crate) fn genesis() -> Genesis {
     let (_, public) = key();
     Genesis {
@@ -58,4 +59,5 @@ pub(crate) fn genesis() -> Genesis {
         gateways: vec![public],
         development: true,
     }
+    .with_rules(NEWEST)
 }

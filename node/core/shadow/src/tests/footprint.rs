@@ -130,7 +130,7 @@ fn bytes_per_epoch(trades: bool, seals: bool) -> usize {
     // average.
     const MEASURED: u64 = 1536;
     const WARM_UP: u64 = 288;
-    let (mut both, market, mut before) = (founded(4).0, asset(9), 0);
+    let (mut both, market, mut before) = (founded(NEWEST).0, asset(9), 0);
     let admit = Action::AdmitMembers {
         market: market.clone(),
         assets: vec![asset(0), asset(1)],

@@ -45,7 +45,7 @@ impl Both {
 
 /// Two markets of six members, and orders of two of them for epoch 1.
 fn ordered() -> Both {
-    let mut both = founded(4).0;
+    let mut both = founded(NEWEST).0;
     let mut actions = vec![Action::AddRoster { meters: meters() }, settle(0..6, 0)];
     for market in MARKETS.map(asset) {
         let assets = [3, 0, 3, 5, 1, 4, 2].map(asset).into();

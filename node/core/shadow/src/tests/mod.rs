@@ -1,4 +1,4 @@
-//! On random histories, which may adopt rules 2 midway, the shadow ledger makes the same seals as the ledger
+//! On random histories, which may adopt newer rules midway, the shadow ledger makes the same seals as the ledger
 //! and reports no mismatch. The histories include restores from an export, of the whole ledger or of one
 //! epoch.
 
@@ -17,6 +17,7 @@ use ledger::crypto::merkle;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
 use ledger::model::roster::{RosterBatch, Row, roster_id};
+use ledger::state::rules_version::NEWEST;
 use ledger::{
     Action, Applied, AssetId, Body, Digest, Entry, Epoch, GramsCo2, Label, Ledger, PublicKey, Settlement,
     Timestamp, Wh,
@@ -65,6 +66,9 @@ fn seal_epoch(of: u8) -> Action {
 fn meters() -> Arc<[AssetId]> {
     (0..6).map(asset).collect()
 }
+
+/// The newest rules, and the older ones that seal or allocate with code of their own.
+const SEALING_RULES: [u32; 3] = [NEWEST, 2, 1];
 
 /// The number of action kinds that can be generated.
 const KINDS: u8 = 27;
@@ -206,12 +210,9 @@ fn action(what: u8, a: u8, b: u8, key: PublicKey) -> Action {
     }
 }
 
-/// The actions by which one node announces rules 2 and they are adopted.
-fn adoption() -> [Action; 2] {
-    [
-        Action::KnowRules { node: 1, rules: 2 },
-        Action::AdoptRules { rules: 2 },
-    ]
+/// The actions by which one node announces these rules and they are adopted.
+fn adoption(rules: u32) -> [Action; 2] {
+    [Action::KnowRules { node: 1, rules }, Action::AdoptRules { rules }]
 }
 
 impl ShadowLedger {
@@ -276,16 +277,29 @@ impl Both {
     }
 }
 
-fn follow(choices: &[(u8, u8, u8)], adopted: usize) -> Result<(), String> {
+/// The rules of a history's founding, and those that it adopts. Adopting the rules in force changes nothing.
+fn rules() -> impl Strategy<Value = (u32, u32)> {
+    prop_oneof![
+        4 => Just((NEWEST, NEWEST)),
+        2 => Just((1, NEWEST)),
+        1 => Just((1, 2)),
+        1 => (2..NEWEST, Just(NEWEST)),
+    ]
+}
+
+fn follow(
+    choices: &[(u8, u8, u8)],
+    (first_rules, later_rules): (u32, u32),
+    adopted: usize,
+) -> Result<(), String> {
     let ((key, public), genesis) = (testing::key(), testing::genesis());
-    let genesis = genesis.with_rules(if adopted.is_multiple_of(4) { 2 } else { 1 });
+    let genesis = genesis.with_rules(first_rules);
     let cluster = genesis.cluster();
     let mut both = Both {
         ledger: Ledger::new(),
         shadow: ShadowLedger::new(cluster),
         index: 0,
     };
-    // Some runs are founded under rules 2, so the adoption below also tests adopting the rules in force.
     both.apply(Body::founding(genesis))?;
     let drawn = choices
         .iter()
@@ -293,7 +307,7 @@ fn follow(choices: &[(u8, u8, u8)], adopted: usize) -> Result<(), String> {
     let roster = Action::AddRoster { meters: meters() };
     let mut actions: Vec<Action> = std::iter::once(roster).chain(drawn).collect();
     if adopted < actions.len() {
-        actions.splice(adopted..adopted, adoption());
+        actions.splice(adopted..adopted, adoption(later_rules));
     }
     let mut envelopes = Vec::new();
     for (n, (action, (what, more, b))) in (0u64..).zip(actions.into_iter().zip(choices)) {
@@ -337,9 +351,9 @@ fn founded(rules: u32) -> (Both, impl FnMut(Action) -> Body) {
     (both, signed)
 }
 
-/// A ledger and its shadow ledger under rules 2, where `a0` has a firm contract with `a1`.
+/// A ledger and its shadow ledger, where `a0` has a firm contract with `a1`.
 fn trading() -> (Both, impl FnMut(Action) -> Body) {
-    let (mut both, mut signed) = founded(2);
+    let (mut both, mut signed) = founded(NEWEST);
     let contract = action(8, 24, 1, testing::key().1);
     both.apply(signed(contract)).expect("a contract");
     (both, signed)
@@ -409,7 +423,7 @@ fn a_version_that_differs_from_the_signed_one_is_an_alarm() {
         |terms| terms.partner = asset(5),
     ];
     for forge in forgeries {
-        let (mut both, mut signed) = founded(3);
+        let (mut both, mut signed) = founded(NEWEST);
         both.apply(signed(action(8, 24, 1, testing::key().1)))
             .expect("a contract");
         let replacement = ledger::model::contract::ppa::Replacement {
@@ -439,8 +453,9 @@ proptest! {
     #[test]
     fn the_shadow_ledger_agrees_with_the_ledger_on_random_actions(
         choices in proptest::collection::vec(any::<(u8, u8, u8)>(), 1..150),
+        rules in rules(),
         adopted in 0usize..150,
     ) {
-        prop_assert_eq!(follow(&choices, adopted), Ok(()));
+        prop_assert_eq!(follow(&choices, rules, adopted), Ok(()));
     }
 }

@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 
 use ledger::model::balancing_rule::Rule;
 use ledger::model::roster::{RosterBatch, Row, roster_id};
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Applied, Body, Entry, Epoch, Event, GramsCo2, Outcome, Refusal, Timestamp};
 use phrases::{Only, Says as _, phrase};
 
-use super::{Both, action, asset, epoch, founded, meters, seal_epoch, settle, settlement, trading};
+use super::{
+    Both, SEALING_RULES, action, asset, epoch, founded, meters, seal_epoch, settle, settlement, trading,
+};
 use crate::testing;
 
 fn entry(body: Body) -> Entry {
@@ -46,7 +49,7 @@ fn link(below: u8, above: u8) -> Action {
 
 #[test]
 fn omitting_the_seal_of_an_open_asset_raises_an_alarm() {
-    for rules in [1, 2, 3] {
+    for rules in SEALING_RULES {
         // The ledger omits, in turn: a second meter, an upstream that becomes due when its meter is sealed,
         // and the whole block.
         for (meters, done, missing) in [
@@ -79,7 +82,7 @@ fn omitting_an_epoch_or_a_seal_of_a_range_raises_an_alarm() {
         }
     };
 
-    for rules in [1, 2, 3] {
+    for rules in SEALING_RULES {
         let booked = || {
             let (mut both, mut signed) = founded(rules);
             for action in [settle(vec![1], 0), settle(vec![1], 1)] {
@@ -108,7 +111,7 @@ fn omitting_an_epoch_or_a_seal_of_a_range_raises_an_alarm() {
 
 #[test]
 fn omitting_a_due_asset_without_open_statements_raises_an_alarm() {
-    let (mut both, mut signed) = founded(2);
+    let (mut both, mut signed) = founded(NEWEST);
     let moved = Action::UpsertAssetFrom {
         asset: asset(1),
         kind: None,
@@ -143,7 +146,7 @@ fn a_missing_block_or_a_missing_seal_of_one_asset_is_an_alarm() {
     let mut settlements = vec![settlement(1, 1, 5)];
     settlements[0].autoseal = Some(1);
     for action in [seal, Action::Settle { settlements }] {
-        let (mut both, mut signed) = founded(2);
+        let (mut both, mut signed) = founded(NEWEST);
         both.apply(signed(settle([1], 0))).expect("no alarm");
         let body = signed(action);
         let said = alarm(&mut both, body.clone(), body, |applied| {
@@ -159,7 +162,7 @@ fn a_missing_block_or_a_missing_seal_of_one_asset_is_an_alarm() {
 
 #[test]
 fn assets_left_unsealed_for_a_valid_reason_raise_no_alarm() {
-    for rules in [1, 2, 3] {
+    for rules in SEALING_RULES {
         let (mut both, mut signed) = founded(rules);
         let mut largest = settlement(3, 0, 1);
         largest.co2eq = GramsCo2::new(ledger::base::units::MAX_SETTLEMENT).expect("in range");
@@ -215,7 +218,7 @@ fn errors_that_cancel_out_in_a_batch_are_an_alarm() {
         },
     };
     let logged = [(0, 171, 5), (1, -219, 7)];
-    for rules in [1, 2, 3] {
+    for rules in SEALING_RULES {
         for (fault, booked) in [
             ("energy", batch(0, [(0, 172, 5), (1, -218, 7)])),
             ("CO2", batch(0, [(0, 171, 6), (1, -219, 6)])),

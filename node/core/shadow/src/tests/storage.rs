@@ -1,6 +1,6 @@
 //! An epoch takes memory only while entries need it.
 
-use super::{Both, epoch, founded, seal_epoch, settle};
+use super::{Both, SEALING_RULES, epoch, founded, seal_epoch, settle};
 
 /// Whether an epoch has a book, and if so, whether that is packed.
 fn packed(both: &Both, of: u8) -> Option<bool> {
@@ -12,7 +12,7 @@ fn packed(both: &Both, of: u8) -> Option<bool> {
 
 #[test]
 fn a_sealed_epoch_is_packed_and_unpacked_for_a_correction() {
-    for rules in [1, 2, 3] {
+    for rules in SEALING_RULES {
         let (mut both, mut signed) = founded(rules);
         both.apply(signed(settle(0..20, 0))).expect("no alarm");
         assert!(
@@ -47,7 +47,7 @@ fn a_sealed_epoch_is_packed_and_unpacked_for_a_correction() {
 
 #[test]
 fn a_snapshots_sealed_epoch_is_rebuilt_when_an_entry_touches_it() {
-    for rules in [1, 2, 3] {
+    for rules in SEALING_RULES {
         let (mut both, mut signed) = founded(rules);
         for action in [settle(0..20, 0), seal_epoch(0), settle(0..20, 1)] {
             both.apply(signed(action)).expect("no alarm");

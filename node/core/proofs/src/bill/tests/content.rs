@@ -39,7 +39,7 @@ fn both_sides_get_the_same_amount_and_the_signers_are_named() {
 
 #[test]
 fn rules_1_round_each_delivery() {
-    let mut cluster = Cluster::new(3, 1);
+    let mut cluster = Cluster::with_rules(3, 1);
     let terms = Terms {
         asset: id("ann"),
         partner: id("house"),
@@ -191,7 +191,7 @@ fn periods_follow_the_local_clock() {
 
 #[test]
 fn markup_in_names_is_escaped() {
-    let (mut cluster, name) = (Cluster::new(3, 2), "=1+1,\"<b>&\u{202e}");
+    let (mut cluster, name) = (Cluster::new(), "=1+1,\"<b>&\u{202e}");
     cluster.act(
         ADMIN,
         Action::AddContract {

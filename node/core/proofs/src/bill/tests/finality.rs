@@ -66,7 +66,7 @@ fn only_values_that_concern_the_asset_count() {
 
 #[test]
 fn a_firm_contract_awaits_its_epochs_without_values() {
-    let mut cluster = Cluster::new(3, 2);
+    let mut cluster = Cluster::new();
     add(
         &mut cluster,
         Terms {
@@ -85,7 +85,7 @@ fn a_firm_contract_awaits_its_epochs_without_values() {
 
 #[test]
 fn a_held_buyer_is_named_on_the_sellers_bill() {
-    let mut cluster = Cluster::new(3, 2);
+    let mut cluster = Cluster::new();
     let purchase = Terms {
         asset: id("ann"),
         direction: Direction::From,

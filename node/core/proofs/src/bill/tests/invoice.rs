@@ -55,8 +55,8 @@ impl Cluster {
 }
 
 /// Ann buys 1 kWh in the last epoch of each of four days, at three prices.
-fn repriced() -> Cluster {
-    let mut cluster = Cluster::new(3, 3);
+fn repriced(rules: u32) -> Cluster {
+    let mut cluster = Cluster::with_rules(3, rules);
     cluster.sell("sun", "ann", 200_000, (0, 191));
     cluster.sell("sun@2", "ann", 225_000, (192, 287));
     cluster.sell("sun@10", "ann", 245_000, (288, 383));
@@ -66,7 +66,7 @@ fn repriced() -> Cluster {
 
 #[test]
 fn both_sides_read_the_same_debt_and_each_price_with_its_days() {
-    let cluster = repriced();
+    let cluster = repriced(NEWEST);
     for (asset, trade, head) in [
         ("ann", "bought from house", phrase!("to pay")),
         ("house", "sold to ann", phrase!("to receive")),
@@ -90,7 +90,7 @@ fn both_sides_read_the_same_debt_and_each_price_with_its_days() {
 
 #[test]
 fn the_chart_has_the_days_of_the_bills_zone_and_needs_two() {
-    let cluster = repriced();
+    let cluster = repriced(NEWEST);
     let mut proof = cluster.proof("ann", (0, 35_000), &[]);
     let [first, fifth] = [
         phrase!("1970-01-01: 1.000 kWh bought"),
@@ -119,7 +119,7 @@ fn the_chart_has_the_days_of_the_bills_zone_and_needs_two() {
 fn every_table_adds_up_to_the_amount_due_whatever_the_prices() {
     let prices = [-205_000, 0, 4_000, 205_000];
     for (ann, ben) in prices.into_iter().flat_map(|ann| prices.map(|ben| (ann, ben))) {
-        let mut cluster = Cluster::new(3, 3);
+        let mut cluster = Cluster::new();
         cluster.sell("a", "ann", ann, (1, 1));
         cluster.sell("b", "ben", ben, (1, 1));
         cluster.supply(1, &["ann", "ben"], 1_000);
@@ -228,7 +228,7 @@ fn a_bill_has_a_reason_exactly_if_a_verifier_refuses_it() {
 
 #[test]
 fn names_stay_text() {
-    let (mut cluster, name) = (Cluster::new(3, 3), "</title><b>\u{202e}");
+    let (mut cluster, name) = (Cluster::new(), "</title><b>\u{202e}");
     cluster.sell(name, name, 1, (1, 1));
     cluster.supply(1, &[name], 1_000);
     for asset in ["house", name] {
@@ -243,11 +243,12 @@ fn names_stay_text() {
 /// Verifiers render the page again and compare it, so a change would refuse the pages that were sent.
 #[test]
 fn the_page_keeps_its_bytes() {
-    let (cluster, proof) = corrected();
+    // The pages contain digests, so they keep the rules under which they were first rendered.
+    let (cluster, proof) = corrected_under(2);
     let bills = [
-        repriced().bill("house", (0, 383)),
-        repriced().bill("ann", (0, 9_000)),
-        market::example().bill("market", (1, 100)),
+        repriced(3).bill("house", (0, 383)),
+        repriced(3).bill("ann", (0, 9_000)),
+        market::example_under(5).bill("market", (1, 100)),
         cluster.verify(&proof).expect("valid"),
         cluster
             .verify(&cluster.proof("ann", (1, 2), &[1]))

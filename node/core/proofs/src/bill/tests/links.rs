@@ -50,7 +50,10 @@ fn voters_are_linked_by_the_old_quorum_or_by_an_admin() {
     }
 
     // Three of five are a majority for Raft, but no quorum of four.
-    let mut cluster = Cluster::new(5, 1);
+    let mut cluster = Cluster::with_rules(5, NEWEST);
+    for node in [4, 5] {
+        cluster.act(ADMIN, Action::RevokeNode { node });
+    }
     cluster.index += 1;
     cluster
         .ledger

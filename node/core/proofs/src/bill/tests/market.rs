@@ -96,11 +96,11 @@ impl Cluster {
 
 /// Orders that will trade 1,000 Wh in epoch 1 at 0.15 per kWh. A third member has cancelled.
 fn ordered() -> Cluster {
-    ordered_under(5)
+    ordered_under(NEWEST)
 }
 
 fn ordered_under(rules: u32) -> Cluster {
-    let mut cluster = Cluster::new(3, rules);
+    let mut cluster = Cluster::with_rules(3, rules);
     cluster.act(ADMIN, open_market(id("market")));
     for (asset, energy) in [("seller", -1_000), ("buyer", 1_000), ("idle", 0)] {
         cluster.upsert(asset, None, None);
@@ -114,7 +114,11 @@ fn ordered_under(rules: u32) -> Cluster {
 
 /// The seller feeds in only 600 Wh.
 pub(super) fn example() -> Cluster {
-    let mut cluster = ordered();
+    example_under(NEWEST)
+}
+
+pub(super) fn example_under(rules: u32) -> Cluster {
+    let mut cluster = ordered_under(rules);
     cluster.pass_gate(TWO);
     cluster.deliver(&[("seller", -600), ("buyer", 1_000), ("idle", 70)]);
     cluster
@@ -316,11 +320,11 @@ fn bills_await_a_meter_that_last_reported_under_rules_4() {
             node,
             Action::KnowRules {
                 node: node.into(),
-                rules: 5,
+                rules: NEWEST,
             },
         );
     }
-    cluster.act(ADMIN, Action::AdoptRules { rules: 5 });
+    cluster.act(ADMIN, Action::AdoptRules { rules: NEWEST });
     cluster.deliver(&[("seller", 300), ("buyer", 1_000)]);
     assert_eq!(cluster.bill("seller", EPOCHS).missing_meters, ["roof"]);
     cluster.deliver(&[("roof", -1_300)]);
@@ -395,7 +399,7 @@ fn bills_are_not_final_while_readings_cover_only_part_of_a_traded_epoch() {
 fn a_member_without_any_value_is_named_once_all_voters_know_that_format() {
     for (rules, format, named) in [
         (4, "gridseal-bill/3", &[][..]),
-        (5, "gridseal-bill/4", &["seller"]),
+        (NEWEST, "gridseal-bill/4", &["seller"]),
     ] {
         let mut cluster = ordered_under(rules);
         cluster.pass_gate(TWO);

@@ -15,6 +15,7 @@ use ledger::log::block::Attestation;
 use ledger::log::voters::Voter;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::query::trust::Trust;
+use ledger::state::rules_version::NEWEST;
 use ledger::{
     Action, AssetId, Body, Entry, Epoch, Genesis, GramsCo2, Grant, Ledger, MicroCurrency, Outcome, Refusal,
     Role, Scope, Settlement, Signature, Timestamp, Wh,
@@ -50,7 +51,12 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn new(nodes: u8, rules: u32) -> Cluster {
+    /// Three nodes under the newest rules.
+    fn new() -> Cluster {
+        Cluster::with_rules(3, NEWEST)
+    }
+
+    fn with_rules(nodes: u8, rules: u32) -> Cluster {
         let genesis = Genesis {
             salt: [7; 32],
             created: Timestamp::ZERO,
@@ -102,7 +108,7 @@ impl Cluster {
         assert_eq!(self.try_as(signer, action).refusal(), None);
     }
 
-    /// A total under rules 2, and an addition under rules 1.
+    /// A total, or an addition under rules 1.
     fn meter(&mut self, meter: &str, at: u64, drawn: i64) {
         let values = vec![Settlement {
             meter: id(meter),
@@ -220,7 +226,11 @@ fn terms(buyer: &str) -> Terms {
 /// Ann buys 500 Wh in epoch 1 and 1,000 Wh in epoch 2, under a contract that both sides signed. Only epoch
 /// 2's block has signatures.
 fn community() -> Cluster {
-    let mut cluster = Cluster::new(3, 2);
+    community_under(NEWEST)
+}
+
+fn community_under(rules: u32) -> Cluster {
+    let mut cluster = Cluster::with_rules(3, rules);
     for (seed, asset) in [(HOUSE, "house"), (ANN, "ann")] {
         let (key, scope) = (public(&key(seed)), Scope::Asset { asset: id(asset) });
         cluster.act(
@@ -283,7 +293,11 @@ fn traded(part: &summary::Part) -> Vec<[&str; 4]> {
 
 /// The bill of epoch 3 with the corrections of epochs 1 and 2, under voters that had to be endorsed.
 fn corrected() -> (Cluster, Proof) {
-    let mut cluster = community();
+    corrected_under(NEWEST)
+}
+
+fn corrected_under(rules: u32) -> (Cluster, Proof) {
+    let mut cluster = community_under(rules);
     let earlier = cluster.proof("ann", (1, 2), &[1, 2]);
     cluster.rekey(2, 12);
     [1, 3]

@@ -8,16 +8,6 @@ use super::*;
 /// Both sides change the price of epoch 2, which is sealed, to 0.20.
 fn repriced() -> Cluster {
     let mut cluster = community();
-    for node in 1..=3 {
-        cluster.act(
-            node,
-            Action::KnowRules {
-                node: node.into(),
-                rules: 3,
-            },
-        );
-    }
-    cluster.act(ADMIN, Action::AdoptRules { rules: 3 });
     let replacement = Replacement {
         contract: terms("ann").id,
         new_id: "sun@2".parse().expect("an id"),
