@@ -1,35 +1,48 @@
 //! Golden scripts. Each file in `scripts/` is a list of blocks that act on one ledger: comments and commands,
 //! `---`, the expected output, an empty line. `UPDATE=1 cargo test -p gridseal-ledger scripts` rewrites the
-//! output; review the diff.
+//! output; review the diff. The scripts run under the newest rules. Those in `scripts/rules_1` pin the results
+//! and digests of rules 1, which old logs must replay to, so only the wording of their output may change.
 //!
 //! Besides the commands of `common/script.rs` there are: `by NAME COMMAND` (another signer), `again` (resend
 //! the last envelope), `forge` (resend it with a corrupt signature), `ahead MS COMMAND` (set the lifetime),
 //! `replay COMMAND` (another action with the last nonce), `clock MS`, `sign NODE…` (attest the newest block),
-//! `voters N…[/ N…]`, `proof ASSET EPOCH`, `late`, `journal ASSET EPOCH`, `orders ASSET`, `state` (the
-//! running digest, which must be equal across builds) and `restart` (from a snapshot).
+//! `register NODE`, `revoke NODE`, `voters N…[/ N…]`, `proof ASSET EPOCH`, `late`, `journal ASSET EPOCH`,
+//! `orders ASSET`, `state` (the running digest, which must be equal across builds) and `restart` (from a
+//! snapshot).
 
 use crate::common::script::{self, Words};
 use crate::common::{Cluster, attestation, genesis, key, node_key, public};
 use ledger::invariant::InvariantChecker;
 use ledger::query::certificate::verify;
 use ledger::query::read::JournalView;
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Applied, Body, Envelope, Epoch, Ledger, Outcome};
 use std::fmt::Write as _;
 
 #[test]
 fn golden_scripts_give_their_recorded_output() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripts");
+    check_scripts("scripts", NEWEST);
+}
+
+#[test]
+fn golden_scripts_of_rules_1_give_their_recorded_output() {
+    check_scripts("scripts/rules_1", 1);
+}
+
+fn check_scripts(folder: &str, rules: u32) {
+    let folder = format!("{}/tests/{folder}", env!("CARGO_MANIFEST_DIR"));
     let mut files: Vec<_> = std::fs::read_dir(folder)
         .expect("the scripts are here")
         .map(|entry| entry.expect("readable").path())
+        .filter(|path| path.is_file())
         .collect();
     files.sort();
-    assert!(files.len() >= 12, "scripts are missing");
+    assert!(files.len() >= 11, "scripts are missing");
     let update = std::env::var_os("UPDATE").is_some();
     let mut wrong = Vec::new();
     for file in files {
         let written = std::fs::read_to_string(&file).expect("readable");
-        let played = play(&written);
+        let played = play(&written, rules);
         if update {
             std::fs::write(&file, &played).expect("writable");
         } else if played != written {
@@ -47,7 +60,7 @@ fn golden_scripts_give_their_recorded_output() {
 #[test]
 fn an_empty_batch_is_answered_and_books_nothing() {
     let settlements = Vec::new();
-    let outcome = Cluster::with_rules(1).act(Action::Settle { settlements });
+    let outcome = Cluster::newest().act(Action::Settle { settlements });
     assert!(
         matches!(outcome, Outcome::Settled { count: 0, .. }),
         "{outcome:?}"
@@ -56,7 +69,7 @@ fn an_empty_batch_is_answered_and_books_nothing() {
 
 #[test]
 fn a_journal_page_has_a_slice_of_the_statements_and_the_overall_watermark() {
-    let mut cluster = Cluster::with_rules(1);
+    let mut cluster = Cluster::newest();
     for line in ["settle a 1 5, a 1 6, a 1 7", "epoch 1", "settle a 1 8"] {
         cluster.act(script::parse(line).expect("an action"));
     }
@@ -86,8 +99,8 @@ fn first_difference(written: &str, played: &str) -> String {
 }
 
 /// Runs a script and returns it with the expected results replaced by the actual ones.
-fn play(text: &str) -> String {
-    let mut stage = Stage::new();
+fn play(text: &str, rules: u32) -> String {
+    let mut stage = Stage::new(rules);
     let mut out = String::new();
     let mut answers = Vec::new();
     let mut lines = text.lines().peekable();
@@ -126,9 +139,9 @@ struct Stage {
 }
 
 impl Stage {
-    fn new() -> Stage {
+    fn new(rules: u32) -> Stage {
         Stage {
-            cluster: Cluster::with_rules(1),
+            cluster: Cluster::with_rules(rules),
             witness: InvariantChecker::new(),
             last: None,
         }
@@ -220,12 +233,15 @@ impl Stage {
                     .apply_membership(self.cluster.index, configs.collect());
                 vec![]
             }
-            "register" => {
+            change @ ("register" | "revoke") => {
                 let node = words.parse("node");
-                let action = ledger::Action::RegisterNode {
-                    node,
-                    key: public(&node_key(node)),
-                    peer: None,
+                let action = match change {
+                    "register" => Action::RegisterNode {
+                        node,
+                        key: public(&node_key(node)),
+                        peer: None,
+                    },
+                    _ => Action::RevokeNode { node },
                 };
                 let envelope = self.cluster.envelope(action);
                 self.submit(envelope)

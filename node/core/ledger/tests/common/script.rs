@@ -540,6 +540,9 @@ pub fn show(cluster: &Cluster, events: &[Event], outcome: &Outcome) -> Vec<Strin
                 lines.push(show_seal(&sealed.seal));
             }
             Event::ContractSet { contract } => lines.push(show_contract(contract)),
+            Event::ContractSetFrom { contract, valid_from } => {
+                lines.push(format!("{}, from epoch {valid_from}", show_contract(contract)));
+            }
             _ => {}
         }
     }
