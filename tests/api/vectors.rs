@@ -12,15 +12,16 @@ struct Vector {
     content: Value,
 }
 
-fn vectors(which: impl Fn(&str) -> bool) -> Vec<Vector> {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/vectors");
+/// The vectors in a folder. The server's own tests play those of all folders.
+fn vectors(folder: &str) -> Vec<Vector> {
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
     let mut vectors: Vec<Vector> = std::fs::read_dir(&directory)
-        .expect("tests/vectors")
+        .expect("the vectors")
         .filter_map(|entry| {
             let path = entry.expect("an entry").path();
             let name = path.file_stem()?.to_str()?.to_owned();
             let json = path.extension().is_some_and(|extension| extension == "json");
-            (json && which(&name)).then(|| {
+            json.then(|| {
                 let text = std::fs::read_to_string(&path).expect("a vector");
                 Vector {
                     name,
@@ -28,8 +29,6 @@ fn vectors(which: impl Fn(&str) -> bool) -> Vec<Vector> {
                 }
             })
         })
-        // Those of rules 1; the server's own tests play all of them.
-        .filter(|vector: &Vector| vector.content["rules"].is_null())
         .collect();
     vectors.sort_by(|a, b| a.name.cmp(&b.name));
     assert!(!vectors.is_empty(), "no vector in {}", directory.display());
@@ -38,7 +37,10 @@ fn vectors(which: impl Fn(&str) -> bool) -> Vec<Vector> {
 
 /// Plays a vector on a fresh cluster, each step on another node.
 fn play(vector: &Vector, nodes: u64) {
-    let cluster = Plan::nodes(nodes).rules(1).start();
+    let rules = vector.content["rules"].as_u64().expect("its rules");
+    let cluster = Plan::nodes(nodes)
+        .rules(rules.try_into().expect("a version"))
+        .start();
     let ids = cluster.ids();
     for (number, step) in vector.content["steps"]
         .as_array()
@@ -84,13 +86,18 @@ fn compare(context: &str, answer: &Response, expect: &Value) {
         return;
     }
     assert_eq!(answer.status, 200, "{context}: {}", answer.body);
+    // A merit order's response is the list of its contracts.
     assert!(
-        answer.body["index"].is_u64(),
+        answer.body.is_array() || answer.body["index"].is_u64(),
         "{context}: a write answers its index: {}",
         answer.body
     );
     if !expect["statement"].is_null() {
         assert_eq!(bare(&answer.body["statement"]), expect["statement"], "{context}");
+    }
+    if let Some(expected) = expect["statements"].as_array() {
+        let found = answer.body["statements"].as_array().expect("statements");
+        assert_eq!(Vec::from_iter(found.iter().map(bare)), *expected, "{context}");
     }
     if !expect["seal"].is_null() {
         assert_seal(context, &answer.body, &expect["seal"]);
@@ -187,15 +194,15 @@ fn seals(vector: &Vector, cluster: &Cluster, node: u64) {
 
 #[test]
 fn written_vectors_on_three_nodes() {
-    for vector in vectors(|name| !name.contains("random")) {
+    for vector in vectors("tests/vectors") {
         play(&vector, 3);
     }
 }
 
 #[test]
 #[ignore = "long: run by `.ci/run`"]
-fn gate_random_vectors_on_one_node() {
-    for vector in vectors(|name| name.contains("random")) {
+fn gate_vectors_of_rules_1_on_one_node() {
+    for vector in vectors("tests/vectors/rules_1") {
         play(&vector, 1);
     }
 }

@@ -7,33 +7,58 @@ use checkers::oracle::model;
 use ledger::base::units::{Epoch, GramsCo2, MicroCurrency, Wh, round_decimal};
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
-use ledger::{Action, AssetId, AssetUpsert, ContractId, NewContract, Outcome, Settlement, Statement};
+use ledger::state::rules_version::NEWEST;
+use ledger::{
+    Action, AssetId, AssetUpsert, Body, ContractId, Entry, NewContract, Outcome, Settlement, Statement,
+};
 use serde_json::{Map, Value, json};
 
-#[test]
-fn every_vector_passes_step_by_step() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/vectors");
+/// The vectors in a folder of `tests/vectors`, in order.
+fn vectors(folder: &str) -> Vec<Value> {
+    let folder = format!("{}/../../../tests/vectors/{folder}", env!("CARGO_MANIFEST_DIR"));
     let mut files: Vec<_> = std::fs::read_dir(folder)
         .expect("the vectors are here")
         .map(|entry| entry.expect("readable").path())
-        .filter(|path| path.is_file())
+        .filter(|path| path.extension().is_some_and(|extension| extension == "json"))
         .collect();
     files.sort();
     assert!(files.len() >= 10, "the vectors are missing");
-    for file in files {
-        let text = std::fs::read_to_string(&file).expect("readable");
-        run(
-            &file.display().to_string(),
-            &serde_json::from_str(&text).expect("a vector is JSON"),
-        );
+
+    let read = |file| serde_json::from_slice(&std::fs::read(file).expect("readable")).expect("JSON");
+    files.iter().map(read).collect()
+}
+
+#[test]
+fn the_vectors_of_the_newest_rules_pass_step_by_step() {
+    for vector in vectors("") {
+        assert_eq!(vector["rules"], NEWEST, "{} belongs in a folder", vector["name"]);
+        run(NEWEST, &vector);
     }
 }
 
-fn run(name: &str, vector: &Value) {
-    let mut cluster = match vector["rules"].as_u64() {
-        Some(2) => Cluster::with_rules(2),
-        _ => Cluster::with_rules(1),
-    };
+#[test]
+fn the_vectors_of_older_rules_keep_their_results() {
+    for rules in [2, 1] {
+        for vector in vectors(&format!("rules_{rules}")) {
+            assert_eq!(vector["rules"], rules, "{}", vector["name"]);
+            run(rules, &vector);
+        }
+    }
+}
+
+/// Only the random ones have cases that later rules decide differently.
+#[test]
+fn the_written_vectors_of_rules_2_also_hold_under_the_newest_rules() {
+    for vector in vectors("rules_2") {
+        if !vector["name"].as_str().expect("a name").contains("random") {
+            run(NEWEST, &vector);
+        }
+    }
+}
+
+fn run(rules: u32, vector: &Value) {
+    let name = &format!("{} under rules {rules}", vector["name"]);
+    let mut cluster = Cluster::with_rules(rules);
     let mut refused = Vec::new();
     for (number, step) in vector["steps"].as_array().expect("steps").iter().enumerate() {
         let call = step["call"].as_str().expect("a call");
@@ -97,6 +122,35 @@ fn run(name: &str, vector: &Value) {
         "{name}: number of contracts"
     );
     the_oracle_has_the_same(name, vector, &cluster, &refused);
+    if let Some(block) = vector.get("block") {
+        the_newest_block_is(name, block, &cluster);
+    }
+}
+
+/// Checks the signatures that the salts derive from, and then each leaf of the block and its root.
+fn the_newest_block_is(name: &str, expected: &Value, cluster: &Cluster) {
+    let mut signatures = Vec::new();
+    for (_, bytes) in &cluster.log {
+        if let Body::Envelopes { envelopes } = Entry::decode(bytes).expect("an entry").body {
+            signatures.extend(envelopes.iter().map(|envelope| hex::encode(envelope.signature.0)));
+        }
+    }
+
+    let ledger = &cluster.ledger;
+    let header = &ledger.head().expect("a block").header;
+    let mut leaves = Vec::new();
+    for leaf in expected["leaves"].as_array().expect("leaves") {
+        let asset = leaf["assetId"].as_str().expect("an id").parse().expect("an id");
+        let epoch = Epoch::new(leaf["epoch"].as_u64().expect("an epoch")).expect("in range");
+        let proof = ledger.proof(&asset, epoch, None).expect("a seal");
+        leaves.push(json!({
+            "assetId": asset, "epoch": epoch, "digest": proof.seal.digest(), "path": proof.path,
+        }));
+    }
+
+    let found =
+        json!({ "signatures": signatures, "index": header.index, "leaves": leaves, "root": header.root });
+    assert!(found == *expected, "{name}: the block is {found}");
 }
 
 /// Checks that the oracle derives the same refusals, bookings, seals and counts from the log.

@@ -225,14 +225,12 @@ impl Community {
 
 /// All vectors of rules 2, by name.
 pub(crate) fn all() -> Vec<(String, Value)> {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/vectors");
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/vectors/rules_2");
     let mut found: Vec<(String, Value)> = std::fs::read_dir(folder)
         .expect("the vectors are here")
         .map(|entry| entry.expect("an entry").path())
-        .filter(|path| path.is_file())
         .map(|path| std::fs::read_to_string(path).expect("readable"))
         .map(|text| serde_json::from_str::<Value>(&text).expect("JSON"))
-        .filter(|vector| vector["rules"] == 2)
         .map(|vector| (vector["name"].as_str().expect("a name").to_owned(), vector))
         .collect();
     found.sort_by(|a, b| a.0.cmp(&b.0));

@@ -76,13 +76,14 @@ fn step(client: &Client, step: &Value, place: &str) {
 #[test]
 fn all_test_vectors_pass_over_http() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/vectors");
-    let mut paths: Vec<_> = std::fs::read_dir(folder)
-        .expect("the vectors")
+    let mut paths: Vec<_> = ["", "rules_2", "rules_1"]
+        .into_iter()
+        .flat_map(|rules| std::fs::read_dir(format!("{folder}/{rules}")).expect("the vectors"))
         .map(|entry| entry.expect("an entry").path())
-        .filter(|path| path.is_file())
+        .filter(|path| path.extension().is_some_and(|extension| extension == "json"))
         .collect();
     paths.sort();
-    assert!(paths.len() >= 10);
+    assert!(paths.len() >= 60);
     for path in paths {
         let vector: Value = serde_json::from_slice(&std::fs::read(&path).expect("readable")).expect("JSON");
         let client = Client::new();
