@@ -196,13 +196,13 @@ mod tests {
     use crate::model::asset::AssetId;
     use crate::model::contract::{Delivery, Direction, Status, Terms};
     use crate::state::ledger::{ApplyContext, Ledger};
-    use crate::state::rules_version::Rules;
+    use crate::state::rules_version::{NEWEST, Rules};
 
     #[test]
     fn a_failed_allocation_seals_nothing() {
         let name = |id: &str| AssetId::try_from(id).expect("an id");
         let (mut ledger, epoch) = (Ledger::new(), Epoch::default());
-        ledger.in_force.rules = Rules::Two;
+        ledger.in_force.rules = Rules::of(NEWEST).expect("known rules");
         let terms = Terms {
             id: "solar".try_into().expect("an id"),
             asset: name("roof"),
