@@ -13,6 +13,10 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
         "revoked-key-accepted", "snapshot-without-revoked", "both-versions-deliver", "cap-in-sealing-order",
         "node-seals-ahead",
     ]),
+    ("rules-1", &[
+        "sealed-twice-in-rules-1", "upstream-before-downstream-in-rules-1", "watt-hour-lost-in-rules-1",
+        "own-metered-in-residual-in-rules-1",
+    ]),
     ("calm", &[
         "archived-once", "columns-swapped", "places-kept", "order-by-anyone", "order-carried-out-twice", "oldest-seal-shown",
         "token-of-another-figure", "blocks-counted-again", "page-cut-before-offset", "version-zero-is-newest",
