@@ -1,11 +1,14 @@
 //! The fault syntax of scenario files: names, fields and formatting.
 
 mod break_words;
+mod build;
 mod node_id;
 mod step;
 #[cfg(test)]
 pub(crate) mod tests;
+mod timed;
 mod unknown;
+mod values;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -14,7 +17,8 @@ use self::Arguments::{
     ClockJump, Crash, CrashAtFile, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk,
     SlowLink, Time, Tunnel,
 };
-pub(crate) use self::step::{TimedStep, WrittenStep, steps};
+pub(crate) use self::step::WrittenStep;
+pub(crate) use self::timed::{TimedStep, steps};
 use super::duration::duration;
 use super::{Ending, Fault, FileKind, LineProperty, LinkKind, NodeRef, Order, Partition, Step, Target};
 
