@@ -5,34 +5,12 @@ use super::Arguments::{
     SlowLink, Time, Tunnel,
 };
 use super::break_words::{self, Translation};
+use super::field::Field;
 use super::values::Fields;
 use super::{Arguments, END_PREFIX, NAMES, WrittenStep, unknown};
 use crate::faults::{Ending, Fault, LinkKind, Step, Target};
 
 impl Fields<'_> {
-    /// Rejects fields that this fault does not take.
-    fn reject_unused_fields(&self, takes: &str) -> Result<(), String> {
-        let written = self.written;
-        let given = [
-            ("node", written.node.is_some()),
-            ("nodes", written.nodes.is_some()),
-            ("other", written.other.is_some()),
-            ("from", written.from.is_some()),
-            ("to", written.to.is_some()),
-            ("by", written.by.is_some()),
-            ("loses", written.loses.is_some()),
-            ("file", written.file.is_some()),
-        ];
-
-        for (field, _) in given.into_iter().filter(|(_, given)| *given) {
-            if !takes.split([',', ' ']).any(|word| word == field) {
-                let takes = if takes.is_empty() { "no fields" } else { takes };
-                return Err(format!("`{}` has no `{field}`; it takes {takes}", written.name));
-            }
-        }
-        Ok(())
-    }
-
     /// Builds the faults that a word of `gridseal break` stands for.
     fn translated(&self, translation: Translation) -> Result<Vec<Step<Target>>, String> {
         let written = self.written;
@@ -43,17 +21,17 @@ impl Fields<'_> {
                     .to_owned(),
             ),
             Translation::Node(fault) => {
-                self.reject_unused_fields("node or nodes")?;
+                written.check_fields(&[Field::Node, Field::Nodes])?;
                 self.each(fault)
             }
             Translation::Links(fault) => {
-                self.reject_unused_fields("node, other")?;
+                written.check_fields(&[Field::Node, Field::Other])?;
                 if written.other.is_some() {
                     let (node, other) = self.pair()?;
                     return Ok(vec![fault(node, other)]);
                 }
 
-                let node = self.one("node", written.node)?;
+                let node = self.one(Field::Node, written.node)?;
                 let peers = self.all_nodes().filter(|peer| *peer != node);
                 let faults = Vec::from_iter(peers.map(|peer| fault(node, peer)));
                 if faults.is_empty() {
@@ -108,7 +86,7 @@ impl Fields<'_> {
         let Some((_, takes)) = NAMES.iter().find(|(name, _)| *name == written.name) else {
             return Err(unknown::describe(&written.name));
         };
-        self.reject_unused_fields(takes.fields())?;
+        written.check_fields(takes.fields())?;
         self.build(takes)
     }
 
@@ -119,7 +97,7 @@ impl Fields<'_> {
             // Steps that take only nodes or a duration.
             NoFields(step) => Ok(vec![step.clone()]),
             Time(build) => Ok(vec![build(self.lasts()?)]),
-            Node(build) => Ok(vec![build(self.one("node", written.node)?)]),
+            Node(build) => Ok(vec![build(self.one(Field::Node, written.node)?)]),
             Nodes(build) => self.each(build),
             Pair(build) => {
                 let (node, other) = self.pair()?;

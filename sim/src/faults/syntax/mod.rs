@@ -2,6 +2,7 @@
 
 mod break_words;
 mod build;
+mod field;
 mod node_id;
 mod step;
 #[cfg(test)]
@@ -17,7 +18,8 @@ use self::Arguments::{
     ClockJump, Crash, CrashAtFile, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk,
     SlowLink, Time, Tunnel,
 };
-pub(crate) use self::step::WrittenStep;
+use self::field::Field;
+pub(crate) use self::field::WrittenStep;
 pub(crate) use self::timed::{TimedStep, steps};
 use super::duration::duration;
 use super::{Ending, Fault, FileKind, LineProperty, LinkKind, NodeRef, Order, Partition, Step, Target};
@@ -220,22 +222,21 @@ pub(crate) fn generated_names() -> impl Iterator<Item = &'static str> {
 }
 
 impl Arguments {
-    /// The names of the fields, as error messages list them. A step may have only the fields that are named
-    /// here.
-    fn fields(&self) -> &'static str {
+    /// The fields that a step may have besides the common ones, in the order in which error messages list them.
+    fn fields(&self) -> &'static [Field] {
         match self {
-            NoFields(_) => "",
-            Time(_) => "for",
-            Node(_) => "node",
-            Nodes(_) | Side(_) => "node or nodes",
-            Pair(_) => "node, other",
-            Direction(_) => "from, to",
-            SlowLink => "from, to, by",
-            Tunnel => "nodes, by",
-            Crash { .. } => "node or nodes, loses",
-            File(_) | CrashAtFile => "node or nodes, file",
-            Pause => "node or nodes, for",
-            SlowDisk | ClockJump | Line(_) => "node or nodes, by",
+            NoFields(_) => &[],
+            Time(_) => &[Field::For],
+            Node(_) => &[Field::Node],
+            Nodes(_) | Side(_) => &[Field::Node, Field::Nodes],
+            Pair(_) => &[Field::Node, Field::Other],
+            Direction(_) => &[Field::From, Field::To],
+            SlowLink => &[Field::From, Field::To, Field::By],
+            Tunnel => &[Field::Nodes, Field::By],
+            Crash { .. } => &[Field::Node, Field::Nodes, Field::Loses],
+            File(_) | CrashAtFile => &[Field::Node, Field::Nodes, Field::File],
+            Pause => &[Field::Node, Field::Nodes, Field::For],
+            SlowDisk | ClockJump | Line(_) => &[Field::Node, Field::Nodes, Field::By],
         }
     }
 
@@ -315,26 +316,26 @@ impl<N: NodeRef> Step<N> {
     /// Writes the time, the name after a `prefix`, and the fields.
     fn write(&self, at_ms: u64, prefix: &str) -> String {
         let mut out = format!("at = \"{}\"\ndo = \"{prefix}{}\"\n", duration(at_ms), self.name());
-        let mut add = |field: &str, value: &str| {
+        let mut add = |field: Field, value: &str| {
             // Writing to a string can't fail.
             let _ = writeln!(out, "{field} = {value}");
         };
 
         match &Vec::from_iter(self.targets().into_iter().map(Target::to_toml))[..] {
-            side if self.names_side() => add("nodes", &format!("[{}]", side.join(", "))),
+            side if self.names_side() => add(Field::Nodes, &format!("[{}]", side.join(", "))),
             [from, to] if self.names_direction() => {
-                add("from", from);
-                add("to", to);
+                add(Field::From, from);
+                add(Field::To, to);
             }
             nodes => {
-                for (field, node) in ["node", "other"].iter().zip(nodes) {
+                for (field, node) in [Field::Node, Field::Other].into_iter().zip(nodes) {
                     add(field, node);
                 }
             }
         }
 
         if let Some(ms) = self.lasts() {
-            add("for", &format!("\"{}\"", duration(ms)));
+            add(Field::For, &format!("\"{}\"", duration(ms)));
         }
         if let Some((field, text)) = self.detail_field() {
             add(field, &format!("\"{text}\""));
@@ -342,31 +343,31 @@ impl<N: NodeRef> Step<N> {
         out
     }
 
-    /// The name and the text of the field that this step has besides its nodes and its duration, if any.
-    fn detail_field(&self) -> Option<(&'static str, String)> {
+    /// The field that this step has besides its nodes and its duration, if any, with its text.
+    fn detail_field(&self) -> Option<(Field, String)> {
         let fault = match self {
             Step::Inject(fault) => fault,
-            Step::End(Ending::RestoreLine { property, .. }) => return Some(("by", property.format(0))),
+            Step::End(Ending::RestoreLine { property, .. }) => return Some((Field::By, property.format(0))),
             _ => return None,
         };
 
         match fault {
-            Fault::Line { property, value, .. } => Some(("by", property.format(*value))),
+            Fault::Line { property, value, .. } => Some((Field::By, property.format(*value))),
             Fault::LoseFile { file, .. }
             | Fault::ShortenFile { file, .. }
             | Fault::FailDirSync { file, .. }
-            | Fault::CrashAtFileKind { file, .. } => Some(("file", file.dir().into())),
-            Fault::TunnelMtu { bytes, .. } => Some(("by", LineProperty::Mtu.format(*bytes))),
+            | Fault::CrashAtFileKind { file, .. } => Some((Field::File, file.dir().into())),
+            Fault::TunnelMtu { bytes, .. } => Some((Field::By, LineProperty::Mtu.format(*bytes))),
             Fault::LateDisk { sync_ms: ms, .. }
             | Fault::Link {
                 kind: LinkKind::Delayed(ms),
                 ..
-            } => Some(("by", duration(*ms))),
+            } => Some((Field::By, duration(*ms))),
             Fault::Clock { by_ms, .. } => {
                 let sign = if *by_ms < 0 { "-" } else { "" };
-                Some(("by", format!("{sign}{}", duration(by_ms.unsigned_abs()))))
+                Some((Field::By, format!("{sign}{}", duration(by_ms.unsigned_abs()))))
             }
-            Fault::Crash { loss: Some(loss), .. } => Some(("loses", format!("{loss:?}").to_lowercase())),
+            Fault::Crash { loss: Some(loss), .. } => Some((Field::Loses, format!("{loss:?}").to_lowercase())),
             _ => None,
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::WrittenStep;
+use super::field::{Field, WrittenStep};
 use crate::faults::duration::{duration, read_duration};
 use crate::faults::{FileKind, LineProperty, Loss, Step, Target};
 
@@ -25,7 +25,7 @@ impl Fields<'_> {
     }
 
     /// Checks that a field names a node of the cluster, or the leader.
-    fn known(&self, field: &str, target: Target) -> Result<Target, String> {
+    fn known(&self, field: Field, target: Target) -> Result<Target, String> {
         let Target::Node(node) = target else {
             return Ok(target);
         };
@@ -40,23 +40,23 @@ impl Fields<'_> {
     }
 
     /// Reads a required field that names one node.
-    pub(super) fn one(&self, field: &str, value: Option<Target>) -> Result<Target, String> {
+    pub(super) fn one(&self, field: Field, value: Option<Target>) -> Result<Target, String> {
         let value = value.ok_or_else(|| format!("`{}` needs `{field}`, a node id", self.written.name))?;
         self.known(field, value)
     }
 
     /// Reads `node` and `other`.
     pub(super) fn pair(&self) -> Result<(Target, Target), String> {
-        let node = self.one("node", self.written.node)?;
-        let other = self.one("other", self.written.other)?;
+        let node = self.one(Field::Node, self.written.node)?;
+        let other = self.one(Field::Other, self.written.other)?;
         check_different("`node` and `other`", node, other)?;
         Ok((node, other))
     }
 
     /// Reads `from` and `to`.
     pub(super) fn direction(&self) -> Result<(Target, Target), String> {
-        let from = self.one("from", self.written.from)?;
-        let to = self.one("to", self.written.to)?;
+        let from = self.one(Field::From, self.written.from)?;
+        let to = self.one(Field::To, self.written.to)?;
         check_different("`from` and `to`", from, to)?;
         Ok((from, to))
     }
@@ -69,9 +69,9 @@ impl Fields<'_> {
     /// Reads `node` or `nodes`.
     fn nodes(&self) -> Result<Vec<Target>, String> {
         match (&self.written.node, &self.written.nodes) {
-            (Some(node), None) => Ok(vec![self.known("node", *node)?]),
+            (Some(node), None) => Ok(vec![self.known(Field::Node, *node)?]),
             (None, Some(nodes)) if !nodes.is_empty() => {
-                nodes.iter().map(|node| self.known("nodes", *node)).collect()
+                nodes.iter().map(|node| self.known(Field::Nodes, *node)).collect()
             }
             _ => Err(format!(
                 "`{}` needs either `node` (an id) or `nodes` (a list of ids)",

@@ -2,46 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use serde::Deserialize;
-
-use super::TimedStep;
 use super::values::Fields;
-use crate::faults::duration::{DurationText, read_duration};
+use super::{TimedStep, WrittenStep};
+use crate::faults::duration::read_duration;
 use crate::faults::{Ending, Fault, Order, Step, Target};
 
 /// The highest allowed node id.
-pub(super) const MOST: u64 = 20;
-
-/// A step of a scenario file, as written.
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct WrittenStep {
-    /// The time of the step, such as `5s` or `300ms`.
-    pub at: DurationText,
-    /// The fault's name.
-    #[serde(rename = "do")]
-    pub name: String,
-    /// The target node.
-    pub node: Option<Target>,
-    /// Several target nodes, or one side of a partition.
-    pub nodes: Option<Vec<Target>>,
-    /// The second node, for faults that take a pair.
-    pub other: Option<Target>,
-    /// The sending node of a link.
-    pub from: Option<Target>,
-    /// The receiving node of a link.
-    pub to: Option<Target>,
-    /// The time until the fault is undone.
-    #[serde(rename = "for")]
-    pub lasts: Option<DurationText>,
-    /// The offset of a clock jump (`1h` or `-300ms`), the latency of a slow disk or link, or the value of a
-    /// line property.
-    pub by: Option<String>,
-    /// Which unsynced writes a crash loses (`everything`, `some` or `nothing`).
-    pub loses: Option<String>,
-    /// The kind of file that the fault affects.
-    pub file: Option<String>,
-}
+const MAX_NODE_ID: u64 = 20;
 
 impl WrittenStep {
     /// The nodes that this step adds to the cluster.
@@ -60,10 +27,10 @@ impl WrittenStep {
         let at_ms = read_duration(&self.at.0).map_err(|e| format!("`at`: {e}"))?;
         if let Some(founder) = self
             .joiners()
-            .find(|node| (0..=nodes).contains(node) || *node > MOST)
+            .find(|node| (0..=nodes).contains(node) || *node > MAX_NODE_ID)
         {
             return Err(format!(
-                "`node` is {founder}; expected an unused node id, {} to {MOST}",
+                "`node` is {founder}; expected an unused node id, {} to {MAX_NODE_ID}",
                 nodes + 1
             ));
         }
