@@ -174,7 +174,7 @@ fn batch_item_mismatch(request: &Value, item: &Action) -> Option<String> {
     };
     let logged = json!({
         "contractId": terms.id, "assetId": terms.asset, "partnerId": terms.partner, "direction": terms.direction,
-        "delivery": terms.delivery, "energy": terms.energy, "load_min": terms.load_min, "load_max": terms.load_max,
+        "delivery": terms.delivery.word(), "energy": terms.energy, "load_min": terms.load_min, "load_max": terms.load_max,
         "energy_total": terms.energy_total, "valid_from": terms.valid_from, "valid_until": terms.valid_until,
         "price": terms.price, "status": status, "priority": priority,
     });

@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::allocation::{self, Community, Delivered, Delivery, Flows, Mix};
 use super::model::{
-    Allocation, Contract, Deliveries, LIMIT, Oracle, ROOT, Refused, Rules, Seal, Sealed, Served, Statement,
-    Terms,
+    Allocation, Contract, Deliveries, DeliveryKind, LIMIT, Oracle, ROOT, Refused, Rules, Seal, Sealed,
+    Served, Statement, Terms,
 };
 use super::{laws, quantities};
 
@@ -54,11 +54,11 @@ fn amount(s: &Statement) -> Mix {
 }
 
 fn delivery(terms: &Terms) -> Delivery {
-    match terms.delivery.as_str() {
-        "as_available" => Delivery::AsAvailable,
-        "matched" => Delivery::Matched,
-        "firm" => Delivery::Firm,
-        _ => Delivery::Shared(terms.share.map(i128::from)),
+    match terms.delivery {
+        DeliveryKind::AsAvailable => Delivery::AsAvailable,
+        DeliveryKind::Matched => Delivery::Matched,
+        DeliveryKind::Firm => Delivery::Firm,
+        DeliveryKind::Shared => Delivery::Shared(terms.share.map(i128::from)),
     }
 }
 

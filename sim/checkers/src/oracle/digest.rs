@@ -229,15 +229,10 @@ pub(crate) fn seal(cluster: &Hash, previous: &Hash, journal: &Hash, s: &Seal, ap
 /// The digest of a contract's terms and notice period.
 pub(crate) fn terms(terms: &Terms, notice: u64) -> Hash {
     let mut out = Bytes::default();
-    for name in [
-        &terms.id,
-        &terms.asset,
-        &terms.partner,
-        &terms.direction,
-        &terms.delivery,
-    ] {
+    for name in [&terms.id, &terms.asset, &terms.partner, &terms.direction] {
         out.name(name);
     }
+    out.name(terms.delivery.word());
     if terms.is_shared() {
         out.option(terms.share.map(i128::from), Bytes::int);
     }

@@ -10,7 +10,7 @@ use std::ops::Range;
 pub use super::digest::Key;
 use super::digest::{Hash, digest};
 use super::grant::{AccessChange, Grant, Policy, Scope};
-use super::model::{Rules, Terms};
+use super::model::{DeliveryKind, Rules, Terms};
 use super::orders::{MarketAction, MarketTerms, Order, Placed};
 use super::versions::Replacement;
 
@@ -831,10 +831,10 @@ impl Reader<'_> {
         let asset = self.name()?;
         let partner = self.name()?;
         let direction = self.name()?;
-        let delivery = self.name()?;
+        let delivery = DeliveryKind::from_word(&self.name()?)?;
 
         // Only shared contracts have the field `share`, and they need rules 2.
-        let is_shared = delivery == "shared";
+        let is_shared = delivery == DeliveryKind::Shared;
         let share = if is_shared { self.option(Self::uint)? } else { None };
         self.newer = is_shared;
 

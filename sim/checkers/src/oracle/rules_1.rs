@@ -5,7 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::allocation::{Mix, round_div};
-use super::model::{Contract, LIMIT, Oracle, Refused, Seal, Sealed, Served, Statement, refuse_if};
+use super::model::{
+    Contract, DeliveryKind, LIMIT, Oracle, Refused, Seal, Sealed, Served, Statement, refuse_if,
+};
 
 /// An asset's balance over the unsealed part of its journal.
 #[derive(Default)]
@@ -131,11 +133,11 @@ impl Oracle {
         let sign = if contract.sells() { 1 } else { -1 };
         let available = (sign * remaining_wh).max(0);
         let room = (-sign * partner.energy).max(0);
-        let energy = match terms.delivery.as_str() {
-            "as_available" => available.min(cap),
+        let energy = match terms.delivery {
+            DeliveryKind::AsAvailable => available.min(cap),
             // Rules 1 have no shares, so a shared contract is served as a matched one.
-            "matched" | "shared" => available.min(room).min(cap),
-            _ => cap,
+            DeliveryKind::Matched | DeliveryKind::Shared => available.min(room).min(cap),
+            DeliveryKind::Firm => cap,
         };
         if energy == 0 {
             return Err("exhausted");

@@ -2,8 +2,7 @@
 
 use checkers::oracle::book::Book;
 use checkers::oracle::invariants::check;
-use checkers::oracle::model::Terms;
-use checkers::oracle::model::{Oracle, Rule, Rules, Statement};
+use checkers::oracle::model::{DeliveryKind, Oracle, Rule, Rules, Statement, Terms};
 
 fn rule(upstream: &str) -> Rule {
     Rule {
@@ -18,7 +17,7 @@ fn trade(id: &str, (asset, direction, partner): (&str, &str, &str), energy: i64)
         asset: asset.into(),
         partner: partner.into(),
         direction: direction.into(),
-        delivery: "as_available".into(),
+        delivery: DeliveryKind::AsAvailable,
         share: None,
         energy,
         load_min: 0,

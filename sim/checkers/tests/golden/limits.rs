@@ -1,7 +1,6 @@
 //! The oracle at and just beyond the numeric limits, which generated logs seldom reach.
 
-use checkers::oracle::model::Terms;
-use checkers::oracle::model::{Oracle, Rule};
+use checkers::oracle::model::{DeliveryKind, Oracle, Rule, Terms};
 
 /// The largest figure of a statement or a seal.
 const LARGEST: i128 = (1 << 53) - 1;
@@ -49,7 +48,7 @@ fn a_contract_respects_its_total_and_its_cap_per_epoch() {
         asset: "roof".into(),
         partner: "home".into(),
         direction: "to".into(),
-        delivery: "as_available".into(),
+        delivery: DeliveryKind::AsAvailable,
         share: None,
         energy: 200,
         load_min: 100,

@@ -14,6 +14,7 @@ mod clients;
 )]
 #[path = "../../../../node/core/ledger/tests/common/mod.rs"]
 mod common;
+mod deliveries;
 mod faulty_ledgers;
 mod histories;
 mod invariants;

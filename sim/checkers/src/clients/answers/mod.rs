@@ -611,7 +611,7 @@ impl<'a> Books<'a> {
                     ("assetId", json!(terms.asset)),
                     ("partnerId", json!(terms.partner)),
                     ("direction", json!(terms.direction)),
-                    ("delivery", json!(terms.delivery)),
+                    ("delivery", json!(terms.delivery.word())),
                     ("status", json!(contract.status(self.now()))),
                     ("priority", json!(contract.priority.at(self.now()))),
                     ("energy", json!(version.energy)),

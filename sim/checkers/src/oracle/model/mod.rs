@@ -3,12 +3,14 @@
 //! It keeps one list of statements and scans an epoch for every query. It shares no code with the ledger, not
 //! even types.
 
+mod delivery;
 mod journals;
 mod seals;
 mod terms;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use self::delivery::DeliveryKind;
 use super::allocation::{Delivered, Mix, round_div};
 use super::by_epoch::ByEpoch;
 use super::orders::{BookId, Clearing, Market, OpenBook};
@@ -203,8 +205,8 @@ pub struct Terms {
     pub partner: String,
     /// `to` or `from`.
     pub direction: String,
-    /// `as_available`, `matched`, `firm` or `shared`.
-    pub delivery: String,
+    /// How its quantity is determined.
+    pub delivery: DeliveryKind,
     /// The share in millionths, for a shared contract with a fixed key.
     pub share: Option<u64>,
     /// The energy per epoch, in watt-hours.
@@ -334,11 +336,11 @@ impl Terms {
     }
 
     pub(super) fn is_firm(&self) -> bool {
-        self.delivery == "firm"
+        self.delivery == DeliveryKind::Firm
     }
 
     pub(super) fn is_shared(&self) -> bool {
-        self.delivery == "shared"
+        self.delivery == DeliveryKind::Shared
     }
 
     pub(super) fn first_epoch(&self) -> u64 {

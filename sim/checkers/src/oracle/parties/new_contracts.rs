@@ -9,7 +9,7 @@ use crate::oracle::allocation::round_div;
 use crate::oracle::digest::Key;
 use crate::oracle::entry::Action;
 use crate::oracle::grant::Scope;
-use crate::oracle::model::{Contract, LIMIT, Refused, Rules, Terms, refuse_if};
+use crate::oracle::model::{Contract, DeliveryKind, LIMIT, Refused, Rules, Terms, refuse_if};
 
 const MAX_SIZE_WH: i64 = 1 << 41;
 /// The bound on one contract's value, and on the sum over an author's firm contracts.
@@ -130,7 +130,7 @@ impl View<'_> {
         };
         let is_own_firm = |terms: &Terms| terms.is_firm() && self.operates_a_side(author, terms);
         let is_internal_as_available = |terms: &Terms| {
-            terms.delivery == "as_available" && self.any_operates_all(&[*author], &terms.sides())
+            terms.delivery == DeliveryKind::AsAvailable && self.any_operates_all(&[*author], &terms.sides())
         };
 
         new.iter().any(|terms| value(terms) > MAX_VALUE)
