@@ -8,7 +8,7 @@ use std::{fs, io};
 
 use checkers::history::History;
 use config::Cluster;
-use config::identity::{self, Identity, node_dir};
+use config::identity::{Identity, node_dir};
 use ed25519_dalek::SigningKey;
 use local_cluster::{NodeAddresses, Proxy, cluster_file};
 
@@ -115,10 +115,7 @@ impl Layout {
 
     /// Creates the cluster's keys and genesis with `gridseal keys init`.
     pub(super) async fn init_keys(&self, rules: u32) -> io::Result<()> {
-        // Like a simulated cluster, it is in UTC on every machine. Earlier releases know no --zone.
         let mut words = [
-            "env".as_ref(),
-            "TZ=UTC".as_ref(),
             self.binaries[&1].as_os_str(),
             "keys".as_ref(),
             "init".as_ref(),
@@ -126,6 +123,8 @@ impl Layout {
             self.cluster_file().as_os_str(),
             "--data".as_ref(),
             self.data.as_os_str(),
+            // Like a simulated cluster, it is in UTC on every machine.
+            "--zone=UTC".as_ref(),
         ]
         .map(std::ffi::OsStr::to_owned)
         .to_vec();
@@ -135,13 +134,6 @@ impl Layout {
             words.push(format!("--rules={rules}").into());
         }
         command::run(&words).await?;
-
-        // Release 0.12.0 writes no permits, without which the nodes of a later one don't found the cluster.
-        let genesis = identity::load_genesis(&self.data).map_err(io::Error::other)?;
-        for (node, key) in &genesis.nodes {
-            let key_file = identity::node_key_path(&self.data, *node);
-            fs::write(identity::permit_path(&key_file), identity::key_x(key))?;
-        }
         Ok(())
     }
 
@@ -183,7 +175,7 @@ fn cluster_text(settings: &Cluster, addresses: &[NodeAddresses]) -> String {
         ..
     } = settings;
 
-    // Release 0.12.0 refuses the key `accept`, so only nodes in network namespaces get it.
+    // Only nodes in network namespaces need these protections lifted.
     let mut text = String::new();
     if addresses.iter().any(|node| !node.api.starts_with("127.")) {
         // The clients here speak plain HTTP. The nodes still use TLS with each other, as on real hosts.

@@ -55,7 +55,7 @@ impl Observations {
         };
         self.polls += 1;
         if let (Some(applied), Some(state)) = (status["applied"].as_u64(), status["state"].as_str())
-            // A private cluster shows zeros, unless the node runs an older release.
+            // A private cluster shows zeros.
             && state != ledger::Digest::ZERO.to_string()
             && let Some(what) = self.states.compare_polled(node, applied, state.to_owned())
         {

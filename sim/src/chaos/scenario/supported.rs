@@ -82,6 +82,9 @@ fn check_overlaps(steps: &[(u64, Step)]) -> Result<(), String> {
     Ok(())
 }
 
+/// The oldest rules that a run on real processes supports.
+const MIN_RULES: u32 = 5;
+
 /// Names everything in the scenario that needs the simulator.
 fn unsupported(case: &RunSpec) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
@@ -98,8 +101,7 @@ fn unsupported(case: &RunSpec) -> BTreeSet<String> {
             found.insert(format!("`{key}`"));
         }
     }
-    // Nodes of release 0.12.0 need rules 5.
-    if case.rules < 5 {
+    if case.rules < MIN_RULES {
         found.insert("older rules (remove `rules`)".to_owned());
     }
 

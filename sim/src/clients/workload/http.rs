@@ -216,19 +216,7 @@ impl Http {
         body: &Value,
         timeout: Duration,
     ) -> Result<Response, NoResponse> {
-        let response = self
-            .call_until(node, action, key, body, timeout, pending())
-            .await?;
-
-        // A real node may be of release 0.12.0, which knows no drafts, and refuses no bill for a cause.
-        if body["draft"] == true && response.code() == "unknown_parameter" {
-            let mut plain = body.clone();
-            plain.as_object_mut().map(|parameters| parameters.remove("draft"));
-            return self
-                .call_until(node, action, key, &plain, timeout, pending())
-                .await;
-        }
-        Ok(response)
+        self.call_until(node, action, key, body, timeout, pending()).await
     }
 
     /// Like [`Http::call`], but stops waiting when `give_up` returns.

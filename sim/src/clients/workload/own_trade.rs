@@ -260,15 +260,9 @@ impl Client {
     }
 
     async fn final_bill(&mut self, node: u64, meter: &str, epochs: u64) -> Result<Bill, String> {
-        let mut body = json!({"assetId": meter, "from": 1, "to": epochs});
-        let mut response = self.query(node, "balancing.bill", &body).await?;
-
-        // A scenario shows what its faults and gaps cost, so it wants the amount despite any cause. It can't ask
-        // for a draft at once, because a real node may be of release 0.12.0, which refuses that parameter.
-        if response.code() == "has_causes" {
-            body["draft"] = json!(true);
-            response = self.query(node, "balancing.bill", &body).await?;
-        }
+        // A scenario shows what its faults and gaps cost, so it wants the amount despite any cause.
+        let body = json!({"assetId": meter, "from": 1, "to": epochs, "draft": true});
+        let response = self.query(node, "balancing.bill", &body).await?;
 
         let bill = &response.body["bill"];
         match Bill::read(bill) {
