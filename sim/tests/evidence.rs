@@ -89,7 +89,7 @@ fn assert_timeline_agrees(page: &str) {
 #[ignore = "long: run by `.ci/run`"]
 fn gate_seals_that_a_fault_keeps_uncertified_are_explained() {
     let scenario = folder_with(
-        "duration = '3s'\nrules = 1\nsettings = 'drawn'\nworkload = { settle = 1, seal_epoch = 1 }\n\
+        "duration = '3s'\nsettings = 'drawn'\nworkload = { settle = 1, seal_epoch = 1 }\n\
          fault = [{ at = '1s', do = 'kill', nodes = [1, 2] }]",
     );
     let why =
@@ -117,7 +117,7 @@ fn a_random_run_fits_on_a_screen_and_lists_its_counters_on_request() {
 #[test]
 fn a_cut_off_node_falls_behind_and_then_has_the_same_digest() {
     let scenario = folder_with(
-        "nodes = 3\nseed = 2\nduration = '6s'\nrules = 1\nsettings = 'drawn'\nworkload = { settle = 2, seal_epoch = 1 }\n\
+        "nodes = 3\nseed = 2\nduration = '6s'\nsettings = 'drawn'\nworkload = { settle = 2, seal_epoch = 1 }\n\
          expect = ['node 1 catches up within 1s']\n\
          fault = [{ at = '1500ms', do = 'partition', nodes = [1], for = '4s' }]",
     );
@@ -154,7 +154,7 @@ fn a_cut_off_node_falls_behind_and_then_has_the_same_digest() {
 #[test]
 fn the_history_has_a_line_for_each_request_and_changes_no_trace() {
     let scenario = folder_with(
-        "nodes = 1\nduration = '2s'\nrules = 1\nsettings = 'drawn'\nworkload = { settle = 1 }\nfault = [{ at = '1500ms', do = 'kill', node = 1 }]",
+        "nodes = 1\nduration = '2s'\nsettings = 'drawn'\nworkload = { settle = 1 }\nfault = [{ at = '1500ms', do = 'kill', node = 1 }]",
     );
     let [with, without] = ["replay s.toml --json --history h.jsonl", "replay s.toml --json"]
         .map(|args| serde_json::from_str::<Value>(&scenario.run(args, 0)).expect("one JSON object"));
@@ -193,8 +193,7 @@ fn the_history_has_a_line_for_each_request_and_changes_no_trace() {
 
 #[test]
 fn guarantees_are_listed_only_on_request() {
-    let scenario =
-        folder_with("nodes = 1\nduration = '1s'\nrules = 1\nsettings = 'drawn'\nworkload = { settle = 1 }");
+    let scenario = folder_with("nodes = 1\nduration = '1s'\nsettings = 'drawn'\nworkload = { settle = 1 }");
     let brief = scenario.run("scenario s.toml", 0);
     assert_contains(
         &brief,

@@ -11,9 +11,6 @@ pub(crate) const SMALL_TRADE: &str = "title = 't'\nnodes = 3
     meter = [{ name = 'pv', node = 1, wh = [-900] }, { name = 'ann', node = 1, wh = 500 }]
     ppa = [{ id = 'sun', seller = 'pv', buyer = 'ann', energy = '1kWh', price = '20ct' }]\n";
 
-/// The keys of a scenario that starts with the oldest rules, and whose seed chooses the nodes' settings.
-pub(crate) const RULES_1: &str = "rules = 1\nsettings = 'drawn'\n";
-
 /// The default workload without its services.
 pub(crate) const OPERATIONS_ONLY: &str = "workload = { settle = 50, seal = 10, seal_epoch = 15, correct = 7, trade = 8, read = 12, approve = 4, crowd = 3, blunder = 2 }\n";
 

@@ -100,7 +100,7 @@ fn assert_statuses(scenario: &str, expected: &[(&str, &str)]) {
 #[test]
 fn a_shattered_cluster_fails_the_expectations_about_availability() {
     assert_statuses(
-        "nodes = 3\nseed = 1\nduration = '5s'\nrules = 1\nsettings = 'drawn'\nworkload = { settle = 1, seal_epoch = 1 }
+        "nodes = 3\nseed = 1\nduration = '5s'\nsettings = 'drawn'\nworkload = { settle = 1, seal_epoch = 1 }
         fault = [
             { at = '1s', do = 'transfer', node = 1 },
             { at = '2s', do = 'shatter' },
@@ -131,7 +131,7 @@ fn a_shattered_cluster_fails_the_expectations_about_availability() {
 #[ignore = "long: run by `.ci/run`"]
 fn gate_catching_up_counts_from_the_end_of_a_partition_that_names_other_nodes() {
     assert_statuses(
-        "nodes = 3\nseed = 2\nduration = '4s'\nrules = 1\nsettings = 'drawn'\nworkload = { settle = 1, seal_epoch = 1 }
+        "nodes = 3\nseed = 2\nduration = '4s'\nsettings = 'drawn'\nworkload = { settle = 1, seal_epoch = 1 }
         fault = [{ at = '700ms', do = 'transfer', node = 2 }, { at = '1s', do = 'partition', nodes = [2, 3], for = '2500ms' }]",
         &[
             ("node 1 catches up within 1ms", "violated"),
@@ -160,7 +160,7 @@ fn a_dishonest_leader_fails_the_expectations_about_safety() {
 #[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_learners_make_no_majority() {
-    let scenario = "nodes = 3\nduration = '4s'\nrules = 1\nsettings = 'drawn'\nworkload = { settle = 1 }
+    let scenario = "nodes = 3\nduration = '4s'\nsettings = 'drawn'\nworkload = { settle = 1 }
         expect = ['minority refuses writes', 'node 1 acknowledges writes between 3s and 4s']
         fault = [{ at = '500ms', do = 'join', nodes = [4, 5] }, { at = '2s', do = 'partition', nodes = [1, 2] }]";
     let result = run("scenario", scenario, 0);
@@ -170,7 +170,7 @@ fn gate_learners_make_no_majority() {
 
 #[test]
 fn a_sole_voter_leads_without_its_learners() {
-    let scenario = "nodes = 1\nduration = '4s'\nrules = 1\nsettings = 'drawn'\nworkload = { settle = 1 }
+    let scenario = "nodes = 1\nduration = '4s'\nsettings = 'drawn'\nworkload = { settle = 1 }
         expect = ['minority refuses writes', 'node 1 leads at 3s', 'node 1 acknowledges writes between 3s and 4s']
         fault = [{ at = '500ms', do = 'join', nodes = [2, 3] }, { at = '2s', do = 'partition', nodes = [2, 3] }]";
     let result = run("scenario", scenario, 0);

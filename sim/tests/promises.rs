@@ -2,7 +2,7 @@
 
 use sim::testing::{self, Detail, OutputArgs, Plan, Report, RunSpec};
 
-use crate::folder::{OPERATIONS_ONLY, RULES_1};
+use crate::folder::OPERATIONS_ONLY;
 
 fn run_raft_only(seed: u64, duration_ms: u64, lying_disks: bool) -> Report {
     let mut case = RunSpec::of_seed(seed, 5, duration_ms);
@@ -16,7 +16,7 @@ fn run_raft_only(seed: u64, duration_ms: u64, lying_disks: bool) -> Report {
 /// Runs the whole product while all machines lose power at once.
 fn blackout(seed: u64, lying_disks: bool) -> Report {
     let text = format!(
-        "title = 'A blackout'\nseed = {seed}\nnodes = 3\nduration = '8s'\n{RULES_1}{OPERATIONS_ONLY}\
+        "title = 'A blackout'\nseed = {seed}\nnodes = 3\nduration = '8s'\nsettings = 'drawn'\n{OPERATIONS_ONLY}\
          thorough = true\nrough = true\nlying_disks = {lying_disks}"
     );
     let mut case = RunSpec::parse("blackout.toml", &text).expect("a scenario");

@@ -6,7 +6,7 @@ use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 use sim::testing::{self, Detail, OutputArgs, Report, RunSpec};
 
-use crate::folder::{OPERATIONS_ONLY, RULES_1};
+use crate::folder::OPERATIONS_ONLY;
 
 /// Runs a scenario, whose guarantees and expectations must all be met.
 fn run(text: &str) -> Report {
@@ -48,7 +48,6 @@ fn gate_the_majority_keeps_trading_while_all_ordinary_clients_wait_at_the_minori
         nodes = 3
         clients = 1
         duration = "4s"
-        rules = 1
         settings = "drawn"
         workload = { settle = 1 }
         fault = [{ at = "1s", do = "partition", nodes = [1] }]
@@ -108,7 +107,7 @@ fn the_final_checks_end_as_soon_as_the_cluster_is_at_rest() {
 fn gate_only_thorough_final_checks_have_faults_of_their_own() {
     for thorough in [false, true] {
         let report = run_in_child(&format!(
-            "title = 'Calm'\nnodes = 3\nclients = 1\nduration = '1s'\n{RULES_1}{OPERATIONS_ONLY}thorough = {thorough}"
+            "title = 'Calm'\nnodes = 3\nclients = 1\nduration = '1s'\nsettings = 'drawn'\n{OPERATIONS_ONLY}thorough = {thorough}"
         ));
         assert_eq!(report["faults"]["power-cut"].is_u64(), thorough, "{report}");
         assert_eq!(virtual_s(&report) > 6.0, thorough, "{report}");

@@ -362,7 +362,7 @@ fn the_view_is_true_with_call_backs_and_a_snapshot_that_replaces_uncommitted_ent
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_view_is_true_with_tls() {
     Run::checked(
-        "nodes = 3\nparties = true\nrules = 3\nsettings = 'drawn'\nclients = 1\nduration = '6s'
+        "nodes = 3\nparties = true\nsettings = 'drawn'\nclients = 1\nduration = '6s'
         fault = [
             { at = '1500ms', do = 'transfer', node = 1 },
             { at = '2500ms', do = 'partition', nodes = [1], for = '2s' },

@@ -12,6 +12,7 @@ use checkers::oracle::book::Book;
 use checkers::oracle::comparison::Payload;
 use config::Cluster as Config;
 use ledger::Action;
+use ledger::state::rules_version::NEWEST;
 use parking_lot::RwLock;
 use phrases::{Says as _, phrase};
 use serde_json::{Map, Value, json};
@@ -73,7 +74,11 @@ pub(super) struct Node {
 
 impl Node {
     fn new() -> Self {
-        let mut cluster = Cluster::with_rules(1);
+        Node::with_rules(NEWEST)
+    }
+
+    fn with_rules(rules: u32) -> Self {
+        let mut cluster = Cluster::with_rules(rules);
         for line in LINES {
             let outcome = cluster.act(script::parse(line).expect("an action"));
             assert_eq!(outcome.refusal(), None, "{line}");
@@ -308,7 +313,16 @@ fn altered(value: &Value, unchecked_fields: &[&str]) -> Vec<Value> {
 
 #[test]
 fn correct_responses_are_accepted_and_altered_ones_are_reported() {
-    let node = Node::new();
+    assert_only_correct_responses_pass(&Node::new());
+}
+
+/// Rules 1 book residuals differently, and their seals have fewer fields.
+#[test]
+fn responses_are_also_checked_under_rules_1() {
+    assert_only_correct_responses_pass(&Node::with_rules(1));
+}
+
+fn assert_only_correct_responses_pass(node: &Node) {
     let (mut tried, mut missed) = (0, Vec::new());
     for (action, params) in queries() {
         let correct = node.ask(action, &params);

@@ -2,7 +2,12 @@
 
 use checkers::oracle::book::Book;
 use checkers::oracle::invariants::check;
-use checkers::oracle::model::{DeliveryKind, Oracle, Rule, Rules, Statement, Terms};
+use checkers::oracle::model::{DeliveryKind, Oracle, ROOT, Rule, Rules, Statement, Terms};
+use ledger::state::rules_version::NEWEST;
+
+pub(super) fn newest_rules() -> Rules {
+    Rules::from_number(NEWEST.into()).expect("the oracle knows the newest rules")
+}
 
 fn rule(upstream: &str) -> Rule {
     Rule {
@@ -53,7 +58,7 @@ fn sealed_by(rules: Rules) -> Oracle {
 }
 
 fn sealed() -> Oracle {
-    sealed_by(Rules::One)
+    sealed_by(newest_rules())
 }
 
 /// Counts the violations that `checker` reports.
@@ -70,7 +75,7 @@ fn upstream_violations(oracle: Oracle) -> usize {
 
 #[test]
 fn sealed_balances_conserve_energy() {
-    for rules in [Rules::One, Rules::Two] {
+    for rules in [Rules::One, Rules::Two, newest_rules()] {
         let booked = sealed_by(rules).statements;
         assert_eq!(violations_of("conservation", sealed_by(rules)), 0);
         for (at, s) in booked.iter().enumerate().filter(|(_, s)| s.kind != "metered") {
@@ -128,7 +133,7 @@ fn a_groups_upstream_flow_is_its_metered_energy_and_external_trades() {
 
 #[test]
 fn a_reversal_offsets_the_original_statement() {
-    let mut oracle = sealed_by(Rules::Two);
+    let mut oracle = sealed();
     let sold = oracle.balanced("2");
     oracle.change_contract("2", "cancel", Some(7)).expect("cancelled");
     let (seals, _) = oracle.seal_epoch(7, None).expect("an epoch");
@@ -158,7 +163,7 @@ fn open_groups_are_not_checked() {
     let mut elsewhere = wrong();
     for asset in ["roof", "home", "street"] {
         let own = Rule {
-            to: None,
+            to: Some(ROOT.into()),
             ..elsewhere.rule(asset, 7)
         };
         elsewhere.upsert(asset, own, 0).expect("a rule");

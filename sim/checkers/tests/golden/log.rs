@@ -8,6 +8,7 @@ use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::base::units::{Epoch, GramsCo2, Timestamp, Wh};
 use ledger::log::block::Attestation;
 use ledger::log::envelope::signing_bytes;
+use ledger::state::rules_version::NEWEST;
 use ledger::{Action, AssetId, Body, Entry, Envelope, Genesis, Ledger, PublicKey, Settlement, Signature};
 use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
@@ -60,17 +61,16 @@ impl Fixture {
         let nodes = (1..=3)
             .map(|node: u8| (node.into(), public(&key(node))))
             .collect();
-        fixture.body(Body::Genesis {
-            genesis: Genesis {
-                salt: [7; 32],
-                created: Timestamp::ZERO,
-                epoch_ms: 900_000,
-                nodes,
-                admins: vec![public(&key(49))],
-                gateways: vec![public(&key(GATEWAY))],
-                development: true,
-            },
-        });
+        let genesis = Genesis {
+            salt: [7; 32],
+            created: Timestamp::ZERO,
+            epoch_ms: 900_000,
+            nodes,
+            admins: vec![public(&key(49))],
+            gateways: vec![public(&key(GATEWAY))],
+            development: true,
+        };
+        fixture.body(Body::founding(genesis.with_rules(NEWEST)));
         let settle = fixture.envelope("settle", 61_000, fixture.settle(500));
         let sealing = Action::Seal {
             asset: asset("pv"),

@@ -13,6 +13,7 @@ use checkers::oracle::invariants;
 use checkers::oracle::market::results::Results;
 use checkers::oracle::model::Statement;
 use ledger::base::canonical::Canonical as _;
+use ledger::state::rules_version::NEWEST;
 use loggen::Log;
 use loggen::cluster::Cluster;
 use phrases::{Says as _, phrase};
@@ -84,7 +85,7 @@ struct Example(Cluster, Services);
 impl Example {
     /// Opens the market `m`, whose gate for epoch 2 is at 900,000 ms.
     fn new(members: &[impl AsRef<str>]) -> Example {
-        let mut example = Example(Cluster::with_rules(5), Services::default());
+        let mut example = Example(Cluster::with_rules(NEWEST), Services::default());
         let members = Vec::from_iter(members.iter().map(AsRef::as_ref));
         let terms = json!({
             "marketId": "m", "max_energy": 5_000, "min_price": 0, "max_price": 400_000, "imbalance_sell": 0, "imbalance_buy": 450_000,

@@ -10,6 +10,7 @@ use checkers::oracle::book::Book;
 use checkers::oracle::comparison::Payload;
 use checkers::services::{Findings, audit, billing, bills, events, forward, readings};
 use ledger::Body;
+use ledger::state::rules_version::NEWEST;
 use phrases::{Says as _, phrase};
 use serde_json::{Value, json};
 
@@ -31,10 +32,10 @@ const TRADE: [&str; 9] = [
 ];
 const FLAT: &str = "coop/member/flat";
 
-/// Runs script lines under rules 3, and returns the log index of each. `certify` has two nodes sign the
-/// newest block.
+/// Runs script lines, and returns the log index of each. `certify` has two nodes sign the newest
+/// block.
 fn run(lines: &[&str]) -> (Cluster, Vec<u64>) {
-    let mut cluster = Cluster::with_rules(3);
+    let mut cluster = Cluster::with_rules(NEWEST);
     let apply = |line: &&str| {
         if let Some(action) = script::parse(line) {
             assert_eq!(cluster.act(action).refusal(), None, "{line}");

@@ -45,7 +45,8 @@ pub enum Rules {
 }
 
 impl Rules {
-    pub(super) fn from_number(number: u64) -> Option<Rules> {
+    /// The version with this number, if there is one.
+    pub fn from_number(number: u64) -> Option<Rules> {
         let all = [
             Rules::One,
             Rules::Two,
