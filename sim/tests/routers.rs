@@ -43,9 +43,11 @@ fn a_late_certificate_fails_the_expectation() {
     let faults = "{ at = '2s', do = 'refuse', from = 2, to = 1 }";
     run(8, faults, &["certificates within 3s"], 0);
 
-    // Node 1 still commits with node 2, but gets no signatures.
-    let faults = format!("{faults}, {{ at = '2s', do = 'no-call-backs', nodes = [1, 3] }}");
-    let result = run(8, &faults, &["certificates within 3s"], 1);
+    // Three of five nodes still commit, but a certificate needs four.
+    let scenario = "title = 't'\nnodes = 5\nclients = 1\nduration = '6s'\nexpect = ['certificates within 3s']
+        workload = { settle = 1, seal_epoch = 1 }
+        fault = [{ at = '1s', do = 'transfer', node = 1 }, { at = '2s', do = 'kill', nodes = [4, 5] }]";
+    let result = Folder::with(&[("s.toml", scenario)]).json("scenario s.toml", 1);
     assert_eq!(result["report"]["violations"], json!([]));
     assert_eq!(result["expectations"][1]["status"], "violated", "{result}");
 }

@@ -130,7 +130,7 @@ impl<N: NodeRef> Fault<N> {
                 mechanism: Mechanism::Network,
                 named: Named::Leader,
             },
-            Fault::Undiallable { node } | Fault::NoCallBacks { node } => Description {
+            Fault::Undiallable { node } => Description {
                 harm: Harm::Passing,
                 end: End::Healed,
                 hinders: Hinders::NamedNodes,

@@ -15,9 +15,6 @@ pub enum Fault<N = u64> {
     Partition(Partition<N>),
     /// Nothing arrives on connections that others open to this node. Those that it opens work.
     Undiallable { node: N },
-    /// The node's call-backs are lost, so a peer that can't dial it gets no connection, as with release
-    /// 0.9.0. It ends as a partition does.
-    NoCallBacks { node: N },
     /// Resets the connections between two nodes, and refuses new ones in one direction. It ends as a
     /// partition does.
     Refuse { from: N, to: N },
@@ -225,7 +222,6 @@ impl<N: NodeRef> Fault<N> {
         match *self {
             Fault::Partition(ref partition) => Fault::Partition(partition.map_nodes(map)),
             Fault::Undiallable { node } => Fault::Undiallable { node: map(node) },
-            Fault::NoCallBacks { node } => Fault::NoCallBacks { node: map(node) },
             Fault::Refuse { from, to } => Fault::Refuse {
                 from: map(from),
                 to: map(to),
@@ -333,7 +329,6 @@ impl<N: NodeRef> fmt::Display for Fault<N> {
         match self.map_nodes::<Target>(N::into) {
             Fault::Partition(partition) => write!(f, "{partition}"),
             Fault::Undiallable { node } => write!(f, "{node} can't be dialled"),
-            Fault::NoCallBacks { node } => write!(f, "{node}'s call-backs are lost"),
             Fault::Refuse { from, to } => write!(f, "{to} refuses connections from {from}"),
             Fault::TunnelMtu { side, bytes } => {
                 write!(

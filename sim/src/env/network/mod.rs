@@ -13,7 +13,6 @@
 //! Not modelled: congestion control, DNS (an address is `ip:port`, one IP per machine), and shutting down the
 //! read half.
 
-mod call_back;
 mod grade;
 mod handle;
 mod lines;
@@ -71,8 +70,6 @@ struct NetState {
     undiallable: BTreeSet<IpAddr>,
     /// The pairs of machines in which the second refuses connections from the first.
     refusals: BTreeSet<(IpAddr, IpAddr)>,
-    /// Machines whose call-backs are lost; see [`call_back`].
-    without_call_backs: BTreeSet<IpAddr>,
     conns: BTreeMap<ConnId, Conn>,
     next_conn: ConnId,
     /// Packets in flight, ordered by arrival time and then by the order of sending.
@@ -217,7 +214,6 @@ impl SimNet {
             sites: BTreeMap::new(),
             undiallable: BTreeSet::new(),
             refusals: BTreeSet::new(),
-            without_call_backs: BTreeSet::new(),
             conns: BTreeMap::new(),
             next_conn: 0,
             queue: BTreeMap::new(),

@@ -115,7 +115,6 @@ impl AsyncWrite for SimStream {
                 for piece in pieces {
                     data.put_slice(&piece[..piece.len().min(n - data.len())]);
                 }
-                state.lose_call_back(conn, side, &data);
                 if state.is_newer(conn) {
                     version_skew::raise(&mut data);
                 }

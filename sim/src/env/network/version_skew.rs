@@ -5,9 +5,9 @@
 //! unchanged.
 
 /// The size of a frame header: the body's length and checksum.
-pub(super) const HEADER_LEN: usize = 8;
+const HEADER_LEN: usize = 8;
 /// The prefix of a hello. The oldest and the newest supported version follow, two bytes each.
-pub(super) const MAGIC: &[u8] = b"GSPEER";
+const MAGIC: &[u8] = b"GSPEER";
 
 /// If `bytes` starts with a hello frame, increments both of its versions. A hello is always sent in a single
 /// write.

@@ -155,10 +155,6 @@ impl World {
                 self.cut(fault, []);
                 self.update_undiallable();
             }
-            Fault::NoCallBacks { .. } => {
-                self.cut(fault, []);
-                self.update_call_backs();
-            }
             Fault::Refuse { from, to } => {
                 self.cut(fault, []);
                 self.update_refusals();
@@ -271,7 +267,6 @@ impl World {
             Ending::Heal => {
                 self.cuts.clear();
                 self.update_undiallable();
-                self.update_call_backs();
                 self.update_refusals();
                 self.update_tunnels();
                 self.net.heal(|_, _| true);

@@ -521,14 +521,6 @@ impl World {
         nodes.collect()
     }
 
-    fn update_call_backs(&self) {
-        let machines = self.cuts.iter().filter_map(|(fault, _)| match fault {
-            Fault::NoCallBacks { node } => Some(ip(*node)),
-            _ => None,
-        });
-        self.net.set_without_call_backs(machines.collect());
-    }
-
     fn update_refusals(&self) {
         let directions = self.cuts.iter().filter_map(|(fault, _)| match fault {
             Fault::Refuse { from, to } => Some((ip(*from), ip(*to))),
@@ -556,7 +548,6 @@ impl World {
         };
         let (_, links) = self.cuts.remove(at);
         self.update_undiallable();
-        self.update_call_backs();
         self.update_refusals();
         self.update_tunnels();
         let others = &self.cuts;

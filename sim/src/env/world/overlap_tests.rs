@@ -35,7 +35,6 @@ const FAULTS: &[&str] = &[
     "do = 'shatter'",
     "do = 'bridge', node = 2",
     "do = 'undiallable', node = 1",
-    "do = 'no-call-backs', node = 1",
     "do = 'isolate-leader'",
     "do = 'undiallable-leader'",
     "do = 'blink-leader'",
@@ -81,7 +80,6 @@ enum Effect {
     /// The node is down or paused.
     Still(u64),
     Undiallable,
-    NoCallBacks,
     Refused,
     /// Node 3 is behind a tunnel.
     Tunnel,
@@ -127,7 +125,6 @@ impl Effects {
         }
         effects.add(Effect::Undiallable, !net.is_diallable(ip(1)));
         effects.add(Effect::Refused, !net.admits(ip(1), ip(2)));
-        effects.add(Effect::NoCallBacks, !net.calls_back(ip(1)));
         effects.add(Effect::Tunnel, net.loses_large_packets(ip(3)));
         effects.add(Effect::Link, badness(&net.quality(ip(1), ip(2))));
         effects.add(Effect::SlowNode, world.slow.contains(&1));
@@ -161,7 +158,6 @@ impl Effects {
                 Fault::Undiallable { .. } | Fault::UndiallableLeader { .. } => {
                     effects.add(Effect::Undiallable, true)
                 }
-                Fault::NoCallBacks { .. } => effects.add(Effect::NoCallBacks, true),
                 Fault::Refuse { .. } => effects.add(Effect::Refused, true),
                 Fault::Link { kind, .. } => effects.add(Effect::Link, badness(&quality(kind))),
                 Fault::Line { property, value, .. } => effects.add(Effect::Line(property), value),

@@ -200,7 +200,6 @@ static NAMES: &[(&str, Arguments)] = &[
     ("smooth", NoFields(Step::End(Ending::Smooth))),
     ("tunnel-mtu", Tunnel),
     ("refuse", Direction(|from, to| Fault::Refuse { from, to }.into())),
-    ("no-call-backs", Nodes(|node| Fault::NoCallBacks { node }.into())),
     ("wrong", Nodes(|node| Fault::Wrong { node }.into())),
 ];
 
@@ -218,7 +217,7 @@ pub(crate) fn generated_names() -> impl Iterator<Item = &'static str> {
         .iter()
         .filter(|(_, takes)| !matches!(takes, Line(property) if property.is_wide_area()))
         .map(|(name, _)| *name)
-        .filter(|name| !matches!(*name, "refuse" | "no-call-backs" | "wrong"))
+        .filter(|name| !matches!(*name, "refuse" | "wrong"))
 }
 
 impl Arguments {

@@ -115,7 +115,7 @@ pub(super) fn gets_through(world: &World) -> impl Fn(u64, u64) -> bool {
     let net = world.net();
     move |from, to| {
         let can_dial = net.admits(host::ip(from), host::ip(to));
-        let is_called_back = net.admits(host::ip(to), host::ip(from)) && net.calls_back(host::ip(to));
+        let is_called_back = net.admits(host::ip(to), host::ip(from));
         connected(from, to) && (can_dial || is_called_back)
     }
 }

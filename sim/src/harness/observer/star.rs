@@ -61,7 +61,7 @@ impl Observer {
         self.watch.complain(now, Checker::MajorityProgress, violation);
     }
 
-    /// The star that the voters form, if all of them are honest, call back and keep what they have synced.
+    /// The star that the voters form, if all of them are honest and keep what they have synced.
     fn sound_star(&self, world: &World) -> Option<Star> {
         let net = world.net();
         let voters = &self.star.voters;
@@ -70,7 +70,7 @@ impl Observer {
         let is_sound = |host: &Host| {
             let node = host.id();
             let is_suspect = self.excused.contains(&node) || self.dishonest.contains(&node);
-            !is_suspect && !host.disk().faults().lies && net.calls_back(host.ip())
+            !is_suspect && !host.disk().faults().lies
         };
         let mut hosts = world.nodes().iter().filter(|host| voters.contains(&host.id()));
         hosts.all(is_sound).then_some(star)

@@ -32,7 +32,7 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("server-of-three-homes", &["sent-before-sync"]),
     ("homes-lose-their-server", &["successor-unchecked"]),
     ("unread-corrupt-files", &["unread-files-unchecked"]),
-    ("leader-without-call-backs", &["undiallable-leader-stays"]),
+    ("late-call-backs", &["undiallable-leader-stays"]),
     ("successor-without-a-majority", &["handover-to-a-loser"]),
     ("undiallable-leader-lacks-a-link", &["handover-needs-the-leaders-links"]),
     ("three-cut-links", &["successor-needs-all-links"]),

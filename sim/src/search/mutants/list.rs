@@ -84,7 +84,7 @@ pub(crate) const MUTANTS: &[Mutant] = &[
     mutant(0, "handover-to-a-loser", &[Expectation], "a leader hands over to a node that can't dial a majority"),
     mutant(0, "handover-to-a-dead-node", &[Expectation], "a leader hands over without checking its successor"),
     mutant(0, "unlinked-leader-stays", &[Expectation], "a leader that lacks a link doesn't hand over to a node that has all"),
-    mutant(0, "handover-needs-the-leaders-links", &[MajorityProgress], "an undiallable leader hands over only if it reaches a majority without itself"),
+    mutant(0, "handover-needs-the-leaders-links", &[Expectation], "an undiallable leader hands over only if it reaches a majority without itself"),
     mutant(0, "successor-needs-all-links", &[CertificateProgress], "a leader hands over only to a node that has all of its links and more"),
     mutant(0, "slow-votes-dropped", &[MajorityProgress], "a candidate stops waiting for a vote before a slow disk has stored it"),
     mutant(0, "elections-overtaken", &[Expectation, MajorityProgress], "nodes begin a new election while slow disks still store the votes of the last"),
