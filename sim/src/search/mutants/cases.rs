@@ -13,6 +13,10 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
         "revoked-key-accepted", "snapshot-without-revoked", "both-versions-deliver", "cap-in-sealing-order",
         "node-seals-ahead",
     ]),
+    ("rules-1", &[
+        "sealed-twice-in-rules-1", "upstream-before-downstream-in-rules-1", "watt-hour-lost-in-rules-1",
+        "own-metered-in-residual-in-rules-1",
+    ]),
     ("calm", &[
         "archived-once", "columns-swapped", "places-kept", "order-by-anyone", "order-carried-out-twice", "oldest-seal-shown",
         "token-of-another-figure", "blocks-counted-again", "page-cut-before-offset", "version-zero-is-newest",
@@ -28,7 +32,7 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("server-of-three-homes", &["sent-before-sync"]),
     ("homes-lose-their-server", &["successor-unchecked"]),
     ("unread-corrupt-files", &["unread-files-unchecked"]),
-    ("leader-without-call-backs", &["undiallable-leader-stays"]),
+    ("late-call-backs", &["undiallable-leader-stays"]),
     ("successor-without-a-majority", &["handover-to-a-loser"]),
     ("undiallable-leader-lacks-a-link", &["handover-needs-the-leaders-links"]),
     ("three-cut-links", &["successor-needs-all-links"]),
