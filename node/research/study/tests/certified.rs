@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::path::Path;
 
+use ledger::state::rules_version::NEWEST;
 use ledger::{Body, Event, Outcome};
 use loggen::Rng;
 use phrases::{Says as _, phrase};
@@ -419,7 +420,7 @@ fn certify_random_terms(seeds: std::ops::Range<u64>, has_lines: bool) {
         } else {
             MIDNIGHT - 3
         };
-        for rules in [[3, 3], [2 + u32::from(seed % 2 == 0), 2]] {
+        for rules in [[NEWEST; 2], [2 + u32::from(seed % 2 == 0), 2]] {
             let bills = certify(rules, &study, start..start + 6, &out).and_then(|seals| verify(&out, &seals));
             assert_eq!(
                 bills,
@@ -443,7 +444,7 @@ fn small_study() -> (Study, tempfile::TempDir) {
 fn changed_seals_and_files_are_noticed() {
     let (study, folder) = small_study();
     let out = folder.path().join("results");
-    let seals = certify([3, 3], &study, study.values.epochs(), &out).expect("certified");
+    let seals = certify([NEWEST; 2], &study, study.values.epochs(), &out).expect("certified");
     assert_eq!(verify(&out, &seals), Ok(8));
     let with_seals = |change: &dyn Fn(&mut Seals)| {
         let mut seals = seals.clone();
@@ -493,7 +494,7 @@ fn a_wrong_bill_is_noticed_even_if_its_manifest_was_sealed() {
     let (mut study, folder) = small_study();
     let out = folder.path().join("results");
     study.variants[1].1.accounts[2].bill += 1;
-    let seals = certify([3, 3], &study, study.values.epochs(), &out).expect("certified");
+    let seals = certify([NEWEST; 2], &study, study.values.epochs(), &out).expect("certified");
     let error = verify(&out, &seals).expect_err("noticed");
     assert!(error.says(phrase!("members.csv: line 8: `bill` is")), "{error}");
 }
@@ -502,7 +503,7 @@ fn a_wrong_bill_is_noticed_even_if_its_manifest_was_sealed() {
 fn damaged_files_cause_no_panic() {
     let (study, folder) = small_study();
     let (out, mut rng) = (folder.path().join("results"), Rng(7));
-    let seals = certify([3, 3], &study, study.values.epochs(), &out).expect("certified");
+    let seals = certify([NEWEST; 2], &study, study.values.epochs(), &out).expect("certified");
     let mut refused = 0;
     for _ in 0..quick_or_full(40, 200) {
         let path = out.join(rng.pick(&[
@@ -588,7 +589,7 @@ fn trades_that_differ_from_the_seals_are_noticed() {
     let text = community(&NAMES, "buy = '30 ct'") + "[trades]\nfile = 'trades.csv'";
     let [(study, folder), (other, _)] = [1, 2].map(|seed| run(&text, &draw(&mut Rng(seed), 4).1));
     let out = folder.path().join("results");
-    let seals = certify([3, 3], &study, study.values.epochs(), &out).expect("certified");
+    let seals = certify([NEWEST; 2], &study, study.values.epochs(), &out).expect("certified");
     assert_eq!(verify(&out, &seals), Ok(8));
     other.write(&out.join("other")).expect("written");
     std::fs::copy(

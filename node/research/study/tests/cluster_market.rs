@@ -172,7 +172,7 @@ impl Case {
 
     /// What each member pays according to the ledger, in millionths.
     fn in_ledger(&self) -> [i64; 4] {
-        let mut cluster = Cluster::with_rules(5);
+        let mut cluster = Cluster::newest();
         cluster.now = (EPOCH - 1) * 900_000;
         for action in self.actions() {
             assert_eq!(cluster.act(action).refusal(), None);

@@ -1,5 +1,6 @@
 //! Features in combination, on cases that can be computed by hand.
 
+use ledger::state::rules_version::NEWEST;
 use phrases::{Says as _, phrase};
 use study::Study;
 
@@ -92,7 +93,7 @@ fn a_firm_sellers_shortfall_does_not_block_sharing() {
 
     // A ledger would take it from the surplus, unless the sharing has a pool of its own.
     let out = tempfile::tempdir().expect("a folder");
-    certify([2, 2], &study, FIRST..FIRST + 1, out.path()).expect("sealed as in the study");
+    certify([NEWEST; 2], &study, FIRST..FIRST + 1, out.path()).expect("sealed as in the study");
 }
 
 #[test]

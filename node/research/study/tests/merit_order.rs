@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ledger::state::rules_version::NEWEST;
 use loggen::Rng;
 use phrases::{Says as _, phrase};
 use study::{Certification, Operation, Replay, Source, Study};
@@ -117,9 +118,9 @@ fn a_ledger_delivers_by_the_same_priorities() {
             );
         }
         let study = try_run(&terms).expect("it runs");
-        let plan = Certification::new(&study, study.values.epochs(), 3).expect("planned");
+        let plan = Certification::new(&study, study.values.epochs(), NEWEST).expect("planned");
         assert_eq!(plan.groups()[0].agreements().len(), 5, "the ledger computes them");
-        for rules in [2, 3] {
+        for rules in [2, NEWEST] {
             let out = tempfile::tempdir().expect("a folder");
             let seals = certify([rules; 2], &study, study.values.epochs(), out.path());
             assert_eq!(
@@ -161,7 +162,7 @@ fn the_ledger_computes_ranked_sellers_with_any_dates() {
         assert!(plan.firm_agreement_notes().is_empty());
 
         let out = folder.path().join("results");
-        let seals = certify([5, 5], &study, around_midnight.clone(), &out);
+        let seals = certify([NEWEST; 2], &study, around_midnight.clone(), &out);
         assert_eq!(seals.and_then(|seals| verify(&out, &seals)), Ok(8), "{terms}");
     }
 }

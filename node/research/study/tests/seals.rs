@@ -122,7 +122,7 @@ fn a_study_matches_what_the_ledger_seals() {
     let mut compared = 0;
     for seed in 0..quick_or_full(20, 400) {
         let drawn = draw(&mut Rng(seed));
-        let mut cluster = Cluster::with_rules(2);
+        let mut cluster = Cluster::newest();
         for line in drawn.script.lines() {
             cluster.act(script::parse(line).unwrap_or_else(|| panic!("no action: {line}")));
         }

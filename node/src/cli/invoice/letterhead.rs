@@ -250,7 +250,7 @@ mod tests {
         ] {
             let error = parse(&EXAMPLE.replace(right, mistake))
                 .expect_err(mistake)
-                .to_string();
+                .message;
             assert!(error.says(expected), "{error}");
         }
     }

@@ -539,7 +539,7 @@ mod tests {
         // A cluster file can't contain port 0 (any free port), so it is set after parsing.
         let mut cluster = Cluster::parse("c", &text.replace("127.0.0.1:0", "127.0.0.1:2")).expect("valid");
         cluster.nodes[0].bind_api = "127.0.0.1:0".to_owned();
-        let failure = free_ports(&cluster).expect_err("it is taken").to_string();
+        let failure = free_ports(&cluster).expect_err("it is taken").message;
         assert!(
             failure.says(phrase!("peer port of node 7")) && failure.contains(&address.to_string()),
             "{failure}"

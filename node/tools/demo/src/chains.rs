@@ -150,7 +150,7 @@ mod tests {
         other[1] = block(9, 0xdd, 2);
         let failure = equal(&client, &[chain, other])
             .expect_err("they differ")
-            .to_string();
+            .message;
         assert!(
             failure.says(phrase!("a:1 and b:2")) && failure.contains("dddd"),
             "{failure}"

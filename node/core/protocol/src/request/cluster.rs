@@ -56,7 +56,7 @@ request! {
     /// admin.
     AdoptRules = "cluster.adoptRules" [Write] -> write::Rules;
     required {
-        rules: u32 = ("rules", COUNT, "the rules version: 2 to 5"),
+        rules: u32 = ("rules", COUNT, "the rules version: 2 to 6"),
     }
 }
 

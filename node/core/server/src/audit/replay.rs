@@ -326,7 +326,6 @@ impl Explain for AuditError {
 mod tests {
     use ed25519_dalek::Signer as _;
     use futures::FutureExt as _;
-    use ledger::state::rules_version::NEWEST;
     use ledger::{Action, Body, Signature};
     use loggen::cluster::{Cluster, attestation, node_key, public};
     use phrases::{Says as _, phrase};

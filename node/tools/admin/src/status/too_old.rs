@@ -40,7 +40,7 @@ mod tests {
         let problems = find(&statuses, &[], &[], &[]);
         let first = &problems[0];
         assert_eq!(first.node, 3);
-        assert_eq!(first.failure.kind, causes::Kind::Refused);
+        assert_eq!(first.kind, causes::Kind::Refused);
         assert!(
             first
                 .text
