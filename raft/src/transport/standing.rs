@@ -32,8 +32,6 @@ use crate::status::Status;
 const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
 /// The pause after a failed dial.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// The pause before a peer that has no call-backs is asked again, in case it has been upgraded.
-const UPGRADE_PAUSE: Duration = Duration::from_secs(5);
 /// How long a node may hear no leader before it suspects that its membership is outdated.
 const LEADERLESS: Duration = Duration::from_secs(3);
 
@@ -110,10 +108,8 @@ async fn offer_call_backs(server: &Arc<Server>, peer: u64, direct: Direct) -> Du
     let asking = frames.ask([Bytes::from_static(&[STANDING])]);
     let answer = within(server.context.config.timing.connect, "the response", asking).await;
 
-    match answer.map(wire::open) {
-        Ok(Ok(_)) => {}
-        Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return UPGRADE_PAUSE,
-        _ => return RETRY_PAUSE,
+    if !matches!(answer.map(wire::open), Ok(Ok(_))) {
+        return RETRY_PAUSE;
     }
 
     let Err(error) = answer_requests(server, peer, &addr, frames).await;
