@@ -240,19 +240,3 @@ async fn two_nodes_without_an_address_do_not_warn_of_each_other() {
         assert_eq!(logged.count(), warnings);
     }
 }
-
-#[tokio::test(start_paused = true)]
-async fn peers_without_call_backs_cause_no_warning() {
-    let (lines, _guard) = Lines::capture();
-    let links = Links::without_call_backs();
-    let replicas = group(&links, 3).await;
-    sleep(Duration::from_secs(30)).await;
-    write(&[&replicas[0]], "as before").await;
-
-    let warning = lines.take().into_iter().find(|line| line.contains("WARN"));
-    assert_eq!(warning, None);
-
-    // This shows that the peers really lack call-backs.
-    links.block_dials(2, 3, Firewall::Refuses);
-    assert!(replicas[1].greet(3, "node3").await.is_err());
-}

@@ -191,6 +191,9 @@ fn epochs_are_evicted_loaded_and_evicted_again() {
             (random >> 24) as u8
         };
         let choices: Vec<_> = (0..80).map(|_| (byte(), byte(), byte())).collect();
+        // Only under rules 1 are the snapshots equal byte for byte.
+        compare(1, &choices, &[1]);
+
         let done = compare(NEWEST, &choices, &[1]);
         evicted += done.evicted;
         loaded += done.loaded;

@@ -1,7 +1,7 @@
 //! Golden scripts. Each file in `scripts/` is a list of blocks that act on one ledger: comments and commands,
 //! `---`, the expected output, an empty line. `UPDATE=1 cargo test -p gridseal-ledger scripts` rewrites the
 //! output; review the diff. The scripts run under the newest rules. Those in `scripts/rules_1` pin the results
-//! and digests of rules 1, which old logs must replay to, so only the wording of their output may change.
+//! and digests of rules 1, which old logs must replay to, so they are never rewritten. Change their wording by hand.
 //!
 //! Besides the commands of `common/script.rs` there are: `by NAME COMMAND` (another signer), `again` (resend
 //! the last envelope), `forge` (resend it with a corrupt signature), `ahead MS COMMAND` (set the lifetime),
@@ -38,7 +38,7 @@ fn check_scripts(folder: &str, rules: u32) {
         .collect();
     files.sort();
     assert!(files.len() >= 11, "scripts are missing");
-    let update = std::env::var_os("UPDATE").is_some();
+    let update = rules == NEWEST && std::env::var_os("UPDATE").is_some();
     let mut wrong = Vec::new();
     for file in files {
         let written = std::fs::read_to_string(&file).expect("readable");

@@ -73,11 +73,6 @@ impl Session {
         self
     }
 
-    /// The client. Its own errors lack the session's advice.
-    pub fn client(&self) -> &Client {
-        &self.client
-    }
-
     /// [`Client::connector`].
     pub fn connector(&self) -> &Connector {
         self.client.connector()

@@ -74,21 +74,10 @@ pub(super) fn reporter() -> Reporter {
     terminal::events::printer(as_called)
 }
 
-/// No command is completed while this exists. It is for messages that go into a report, whose readers
-/// have another path, key and connection than this process.
-pub(super) struct Plain(());
-
-impl Plain {
-    pub(super) fn begin() -> Plain {
-        IS_PLAIN.store(true, Ordering::Relaxed);
-        Plain(())
-    }
-}
-
-impl Drop for Plain {
-    fn drop(&mut self) {
-        IS_PLAIN.store(false, Ordering::Relaxed);
-    }
+/// From now on, no command is completed. It is for messages that go into a report, whose readers have another
+/// path, key and connection than this process.
+pub(super) fn keep_plain() {
+    IS_PLAIN.store(true, Ordering::Relaxed);
 }
 
 #[cfg(test)]

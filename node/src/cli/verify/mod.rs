@@ -10,17 +10,17 @@ mod wording;
 
 use std::path::{Path, PathBuf};
 
-use causes::{Accepted, Cause as _, Failure, Report};
 use books::files::FileError;
 use books::verify::{Error, TrustedKeys, bill, clearing, community, seals};
+use causes::{Accepted, Cause as _, Failure, Report};
 use certifier::results;
 use clap::Args;
 use proofs::bill::ppa_invoice::is_page;
 use proofs::jwks;
 use serde_json::json;
-use terminal::{outln};
+use terminal::outln;
 
-use super::printed_commands::{Plain, Printed as _, printable_failure, printed};
+use super::printed_commands::{Printed as _, keep_plain, printable_failure, printed};
 use super::support::client;
 use super::support::input_limit::LimitOption;
 use super::support::seal_check::{check_seal, trust_genesis};
@@ -97,7 +97,9 @@ pub(super) struct Verify {
 
 impl Verify {
     pub(super) fn run(self) -> Result<(), Failure> {
-        let _plain = self.json.then(Plain::begin);
+        if self.json {
+            keep_plain();
+        }
         let folder = self.file.iter().find(|file| file.is_dir());
         self.check_usage(folder)?;
         let trusted = self.trusted_keys()?;

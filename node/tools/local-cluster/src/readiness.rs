@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use causes::Failure;
-use gridseal_client::ApiRequest;
+use causes::{Failure, message};
+use gridseal_client::{ApiRequest, with_own_advice};
 use session::Session;
 use session::leader;
 use session::poll::Poll;
@@ -75,14 +75,15 @@ async fn readiness(
                     members.push(node);
                     break;
                 }
-                Ok(answer) => format!("{} answers {} {}", answer.node, answer.status, answer.body),
-                Err(silence) => silence,
+                Ok(answer) => format!("{} answers {} {}", answer.node, answer.status, answer.body).into(),
+                Err(silence) => with_own_advice(silence),
             };
-            waiting.on(format!("a node is not ready: {said}"));
+            waiting.on(message!("a node is not ready: {said}"; said = said));
             if !poll.again().await {
-                let message = format!(
+                let message = message!(
                     "not ready after {} s: {said}; see the nodes' logs",
-                    READY.as_secs()
+                    READY.as_secs();
+                    said = said
                 );
                 late.get_or_insert(Failure::unavailable(message));
                 break;

@@ -105,12 +105,6 @@ fn connected(world: &World) -> impl Fn(u64, u64) -> bool {
 /// Whether two nodes are linked: packets pass both ways, and one of them can dial the other. The other then
 /// gets its connections by asking for a call-back. The promises of progress rely only on such links.
 pub(super) fn linked(world: &World) -> impl Fn(u64, u64) -> bool {
-    let gets_through = gets_through(world);
-    move |a, b| gets_through(a, b) && gets_through(b, a)
-}
-
-/// Whether the first node can get a connection to the second, by dialling or by being called back.
-pub(super) fn gets_through(world: &World) -> impl Fn(u64, u64) -> bool {
     let connected = connected(world);
     let net = world.net();
     move |from, to| {

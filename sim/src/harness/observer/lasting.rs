@@ -9,7 +9,7 @@ use server::backend::Reads as _;
 use server::node_backend::NodeBackend;
 
 use super::Observer;
-use super::connectivity::{gets_through, linked};
+use super::connectivity::linked;
 use crate::env::host::Host;
 use crate::env::world::World;
 use crate::faults::timeline::{self, Attempt, AttemptResult, Event, EventKind};
@@ -165,7 +165,6 @@ impl Observer {
                 .filter(|host| voters.contains(&host.id()))
                 .collect(),
             doubtful: self.doubtful_nodes(world, view, voters, newest),
-            gets_through: gets_through(world),
         };
         let conditions = survey
             .hosts
@@ -217,7 +216,7 @@ impl Observer {
 }
 
 /// What the condition of each voter is derived from.
-struct Survey<'a, F> {
+struct Survey<'a> {
     world: &'a World,
     view: &'a ClusterView,
     /// The node that has applied the most entries.
@@ -226,11 +225,9 @@ struct Survey<'a, F> {
     /// The voters' machines.
     hosts: Vec<&'a Host>,
     doubtful: BTreeSet<u64>,
-    /// See [`gets_through`].
-    gets_through: F,
 }
 
-impl<F: Fn(u64, u64) -> bool> Survey<'_, F> {
+impl Survey<'_> {
     /// The worst condition that applies to a voter.
     fn condition(&self, host: &Host) -> Condition {
         let world = self.world;
@@ -239,21 +236,9 @@ impl<F: Fn(u64, u64) -> bool> Survey<'_, F> {
         // Among several voters, every linked majority has a node that clients can reach.
         let serves_nobody = self.voters.len() == 1 && !world.net().is_diallable(host.ip());
 
-        // Without call-backs, a link may work for only one of its ends. It can then carry entries, but no
-        // signatures.
-        let gets_through = &self.gets_through;
-        let peers = || {
-            self.hosts
-                .iter()
-                .map(|peer| peer.id())
-                .filter(|peer| *peer != node)
-        };
-        let has_half_link = peers().any(|peer| gets_through(node, peer) && !gets_through(peer, node));
-        let is_called = peers().any(|peer| gets_through(peer, node));
-
-        if !responds || host.is_newer() || serves_nobody || (has_half_link && !is_called) {
+        if !responds || host.is_newer() || serves_nobody {
             Condition::Unreachable
-        } else if self.doubtful.contains(&node) || !has_sound_disk(host) || has_half_link {
+        } else if self.doubtful.contains(&node) || !has_sound_disk(host) {
             Condition::Doubtful
         } else if host.disk().is_hung() {
             Condition::Hung

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::connectivity::{Connectivity, gets_through};
+use super::connectivity::{Connectivity, linked};
 use crate::env::world::World;
 use crate::faults::timeline::{self, EventKind, Topology};
 
@@ -28,13 +28,13 @@ impl TopologyLog {
             ..Topology::default()
         };
 
-        let gets_through = gets_through(world);
+        let linked = linked(world);
         for to in world.nodes() {
             if !to.is_awake(world.now_ms()) || to.disk().is_hung() {
                 topology.stalled.insert(to.id());
             }
             for from in world.nodes().iter().filter(|from| from.id() != to.id()) {
-                if from.is_newer() != to.is_newer() || !gets_through(from.id(), to.id()) {
+                if from.is_newer() != to.is_newer() || !linked(from.id(), to.id()) {
                     topology.blocked.insert((from.id(), to.id()));
                 }
             }

@@ -86,8 +86,7 @@ fn all_test_vectors_pass_over_http() {
     assert!(paths.len() >= 60);
     for path in paths {
         let vector: Value = serde_json::from_slice(&std::fs::read(&path).expect("readable")).expect("JSON");
-        // A vector is about the rules that it names, or else about rules 1.
-        let rules = vector["rules"].as_u64().unwrap_or(1);
+        let rules = vector["rules"].as_u64().expect("its rules");
         let client = Client::under(rules.try_into().expect("a version"));
         for (number, each) in vector["steps"].as_array().expect("steps").iter().enumerate() {
             step(&client, each, &format!("{} step {number}", path.display()));
