@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use causes::{Report};
+use causes::Report;
 use clap::builder::PossibleValuesParser;
 use terminal::{outln, text};
 
 use crate::cli::printed_commands::{Printed as _, complete};
-
 
 /// The maximum number of causes of one name that are printed. `--json` has all.
 const MAX_PER_NAME: usize = 10;
@@ -90,16 +89,18 @@ mod tests {
             remedies: vec![Remedy::new("Seal").run(Command::new("seal").option("under", name))],
         };
 
+        let seal = |under| format!("    {}", Command::new("seal").option("under", under).printed());
+
         assert_eq!(
             lines(&[report("gap", "one"), report("cap", "two"), report("gap", "three")]),
             [
                 "gap: one.",
                 "gap: three.",
                 "  Seal:",
-                "    gridseal seal --under gap",
+                &seal("gap"),
                 "cap: two.",
                 "  Seal:",
-                "    gridseal seal --under cap",
+                &seal("cap"),
             ]
         );
     }
