@@ -13,7 +13,7 @@ use ledger::model::record;
 use ledger::query::trust::Links;
 use ledger::{Action, Digest, Epoch, GramsCo2, Settlement, Signature, Wh};
 use loggen::Rng;
-use loggen::cluster::{Cluster, genesis, node_key, public};
+use loggen::cluster::{Cluster, genesis_without_rules, node_key, public};
 use phrases::{Says as _, phrase};
 use serde_json::{from_value, json};
 
@@ -70,9 +70,10 @@ fn share(quantities: &mut Quantities, energy: i64) {
     quantities.members[1].shared = energy;
 }
 
+/// A run doesn't depend on the rules, but its pinned digests cover the cluster's id, so that must not change.
 fn begin(month: Month, billed: &Billed) -> Result<Run, Error> {
     let head = Head::new(
-        genesis(3).cluster(),
+        genesis_without_rules(3).cluster(),
         "street".to_owned(),
         1,
         Digest::ZERO,
@@ -333,16 +334,19 @@ fn a_proof_needs_a_quorum_and_covers_every_part() {
     let result = october(&street(7), |_, quantities| share(quantities, 100));
     for invoice in &result.invoices {
         assert_eq!(
-            signed(&result, &invoice.member, &[1, 2]).verify(&genesis(3)),
+            signed(&result, &invoice.member, &[1, 2]).verify(&genesis_without_rules(3)),
             Ok([1, 2].into())
         );
     }
     assert_refused(
-        signed(&result, "m1", &[1, 4]).verify(&genesis(3)),
+        signed(&result, "m1", &[1, 4]).verify(&genesis_without_rules(3)),
         phrase!("not a quorum"),
     );
     let proof = signed(&result, "m1", &[1, 2]);
-    assert_refused(proof.verify(&genesis(4)), phrase!("but the genesis is of"));
+    assert_refused(
+        proof.verify(&genesis_without_rules(4)),
+        phrase!("but the genesis is of"),
+    );
     for (path, value, words) in [
         ("/invoice/total", json!(1), phrase!("differ")),
         ("/invoice/days/3/energy/from_grid", json!(1), phrase!("differ")),
@@ -354,7 +358,7 @@ fn a_proof_needs_a_quorum_and_covers_every_part() {
         let mut changed = json!(proof);
         *changed.pointer_mut(path).expect("a field") = value;
         let changed: Proof = serde_json::from_value(changed).expect("a proof");
-        assert_refused(changed.verify(&genesis(3)), words);
+        assert_refused(changed.verify(&genesis_without_rules(3)), words);
     }
 }
 

@@ -74,7 +74,8 @@ fn draw(rng: &mut Rng) -> Drawn {
     );
     let mut shares = Vec::new();
     for place in 0..count {
-        let priority = if first.contains(&place) { 0 } else { 1 };
+        // A study serves its PPAs, which have priority 0, before it shares.
+        let priority = if first.contains(&place) { 1 } else { 2 };
         let share = 1_000_000 / count as u64 - rng.below(2) * rng.below(50_000);
         let words = if by_key {
             format!("share={share}")
