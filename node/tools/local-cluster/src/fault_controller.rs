@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use crate::live_switch::LiveSwitch;
 use server::fault_injection::{
-    Delays, FaultCommand, FaultKind, FaultState, ParentMessage, ParentRequest, json_line,
+    AddedNode, Delays, FaultCommand, FaultKind, FaultState, ParentMessage, ParentRequest, Roster, json_line,
 };
 
 const DEFAULT_DELAY_MS: u64 = 50;
@@ -59,7 +59,8 @@ impl Process {
 /// The injected faults of all nodes. Clones share the state.
 #[derive(Clone, Debug)]
 pub struct FaultController {
-    nodes: Arc<[NodeId]>,
+    /// Changed before `broken` notifies its receivers.
+    roster: Arc<Mutex<Roster>>,
     broken: watch::Sender<FaultState>,
     /// Changed before `broken` notifies its receivers.
     delays: Arc<Mutex<Delays>>,
@@ -73,14 +74,52 @@ pub struct FaultController {
 impl FaultController {
     /// Starts without faults.
     pub fn new(nodes: impl Iterator<Item = NodeId>) -> FaultController {
+        let roster = Roster {
+            ids: nodes.collect(),
+            added: Vec::new(),
+        };
         FaultController {
-            nodes: nodes.collect(),
+            roster: Arc::new(Mutex::new(roster)),
             broken: watch::Sender::default(),
             delays: Arc::default(),
             alive: Arc::default(),
             observer: Arc::default(),
             live: LiveSwitch::default(),
         }
+    }
+
+    /// The nodes that take faults.
+    pub fn roster(&self) -> Roster {
+        self.roster.lock().clone()
+    }
+
+    fn nodes(&self) -> Vec<NodeId> {
+        self.roster.lock().ids.clone()
+    }
+
+    /// Lets a further node take faults, and tells the running ones its addresses.
+    pub fn admit(&self, node: AddedNode) {
+        let mut roster = self.roster.lock();
+        roster.ids.push(node.id);
+        roster.ids.sort_unstable();
+        roster.added.push(node);
+        drop(roster);
+
+        self.broken.send_modify(|_| {});
+    }
+
+    /// Forgets a node that has left, with its faults and those of its links.
+    pub fn dismiss(&self, node: NodeId) {
+        self.set_delay(node, None, None);
+        self.exited(node);
+
+        let mut roster = self.roster.lock();
+        roster.ids.retain(|id| *id != node);
+        roster.added.retain(|added| added.id != node);
+        drop(roster);
+
+        self.broken
+            .send_modify(|broken| harm_node(broken, node, FaultKind::Mend));
     }
 
     /// The faults in force, except delays.
@@ -151,8 +190,8 @@ impl FaultController {
             return Ok(broken);
         };
         for node in [Some(node), other].into_iter().flatten() {
-            if !self.nodes.contains(&node) {
-                let nodes: Vec<String> = self.nodes.iter().map(ToString::to_string).collect();
+            if !self.nodes().contains(&node) {
+                let nodes: Vec<String> = self.nodes().iter().map(ToString::to_string).collect();
                 return Err(format!("there is no node {node}, only {}", nodes.join(", ")));
             }
         }
@@ -161,7 +200,7 @@ impl FaultController {
                 "only a delay takes milliseconds, from 1 to {MAX_DELAY_MS}"
             ));
         }
-        if harm == FaultKind::Delay && self.nodes.len() == 1 {
+        if harm == FaultKind::Delay && self.nodes().len() == 1 {
             return Err(format!("node {node} is the only one, so it has no link to delay"));
         }
         match other {
@@ -170,7 +209,7 @@ impl FaultController {
         }
         // Fault commands arrive through a node's API, so one node must keep running.
         if self
-            .nodes
+            .nodes()
             .iter()
             .all(|node| Process::of(*node, &broken).is_down())
         {
@@ -190,7 +229,7 @@ impl FaultController {
     /// Sets or removes the delay between a node and another one, or all others.
     fn set_delay(&self, node: NodeId, other: Option<NodeId>, ms: Option<u64>) {
         let mut delays = self.delays.lock();
-        for &peer in self.nodes.iter() {
+        for peer in self.nodes() {
             if peer != node && other.is_none_or(|other| other == peer) {
                 let low = node.min(peer);
                 let high = node.max(peer);
@@ -252,11 +291,9 @@ impl FaultController {
             };
             let delays = ParentMessage::Delays(self.delays.lock().clone());
             let stopping = ParentMessage::Stopping(self.stopping());
-            if out
-                .write_all(&[json_line(&delays), json_line(&stopping), json_line(&reply)].concat())
-                .await
-                .is_err()
-            {
+            let roster = ParentMessage::Roster(self.roster());
+            let lines = [roster, delays, stopping, reply].map(|message| json_line(&message));
+            if out.write_all(&lines.concat()).await.is_err() {
                 return;
             }
         }
@@ -331,6 +368,24 @@ mod tests {
         );
         assert_eq!(harm(1, FaultKind::Mend), Ok(FaultState::default()));
         harm(2, FaultKind::Stop).expect("node 1 runs again");
+    }
+
+    #[test]
+    fn an_added_node_takes_faults_and_they_leave_with_it() {
+        let faults = FaultController::new([1, 2].into_iter());
+        faults.admit(AddedNode {
+            id: 3,
+            api: "a:1".to_owned(),
+            peer: "a:2".to_owned(),
+        });
+        answer(&faults, 3, FaultKind::Stop, None).expect("it is known");
+        answer(&faults, 1, FaultKind::Cut, Some(3)).expect("it is known");
+        answer(&faults, 1, FaultKind::Delay, None).expect("it has links");
+
+        faults.dismiss(3);
+        assert_eq!(faults.state(), FaultState::default());
+        assert_eq!(faults.delays(), [(1, 2, DEFAULT_DELAY_MS)]);
+        assert_eq!(faults.roster().ids, [1, 2]);
     }
 
     #[test]

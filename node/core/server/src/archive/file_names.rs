@@ -4,7 +4,7 @@ use super::format::TABLES;
 
 /// Whether this is the name of a table of an epoch or a group, or of a chunk of the kept log. Only such files
 /// are ever deleted.
-pub(crate) fn is_own_file(name: &str) -> bool {
+pub fn is_own_file(name: &str) -> bool {
     let is_number = |text: &str, width| text.len() >= width && text.bytes().all(|byte| byte.is_ascii_digit());
     let is_digest = |text: &str| text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     let is_table =

@@ -50,7 +50,7 @@ use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 use self::compact_cache::CompactCache;
 use self::content::Content;
-pub(crate) use self::file_names::is_own_file;
+pub use self::file_names::is_own_file;
 use self::rewriter::RewriteSchedule;
 use self::source::Source;
 pub(crate) use self::source::attachment;

@@ -16,6 +16,7 @@ pub(crate) mod lost_response;
 pub(crate) mod machine;
 mod network;
 mod parent_channel;
+mod roster;
 pub mod wire;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,6 +32,7 @@ pub use disk::SlowDisk;
 pub use live::{LiveCommand, LiveState, LiveStatus};
 pub use network::CutNetwork;
 pub use parent_channel::{ParentChannel, ParentMessage, ParentRequest, json_line};
+pub use roster::{AddedNode, Roster};
 
 /// A fault of a node. `Cut`, `Deaf`, `Mute`, `Delay`, `Mend` and `Heal` also apply to a single link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -115,9 +117,17 @@ pub struct ActiveFaults {
     node: NodeId,
     broken: watch::Receiver<FaultState>,
     delays: Arc<Mutex<Delays>>,
+    roster: Arc<Mutex<Roster>>,
 }
 
 impl ActiveFaults {
+    /// The added node that has this peer address.
+    fn added_node_at(&self, address: &str) -> Option<NodeId> {
+        let roster = self.roster.lock();
+        let node = roster.added.iter().find(|node| node.peer == address)?;
+        Some(node.id)
+    }
+
     fn delay(&self, other: Option<NodeId>) -> Duration {
         let link = other.map(|other| (self.node.min(other), self.node.max(other)));
         let delays = self.delays.lock();

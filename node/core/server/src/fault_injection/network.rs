@@ -28,11 +28,14 @@ impl<N: Network> Network for CutNetwork<N> {
     fn dial<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxStream>> {
         Box::pin(async move {
             let other = self.peers.get(addr).copied();
+            let other = other.or_else(|| self.suffered.added_node_at(addr));
             // Like a TCP handshake, connecting needs both directions to be open.
             self.suffered.clone().open(Direction::In, other).await;
             self.suffered.clone().open(Direction::Out, other).await;
             let stream = self.inner.dial(addr).await?;
-            Ok(Box::new(CutStream::new(stream, self.suffered.clone(), other)) as BoxStream)
+            let mut stream = CutStream::new(stream, self.suffered.clone(), other);
+            stream.dialled = Some(addr.to_owned());
+            Ok(Box::new(stream) as BoxStream)
         })
     }
 
@@ -72,6 +75,8 @@ struct CutStream {
     faults: ActiveFaults,
     /// The node at the other end, if known.
     other: Option<NodeId>,
+    /// The other end's address, if this node dialled it.
+    dialled: Option<String>,
     /// While the link is cut, the futures that resolve when it reopens: one for reads and one for writes.
     deaf: Option<BoxFuture<'static, ()>>,
     mute: Option<BoxFuture<'static, ()>>,
@@ -84,6 +89,7 @@ impl CutStream {
             inner,
             faults,
             other,
+            dialled: None,
             deaf: None,
             mute: None,
             delayed: DelayQueue::default(),
@@ -92,6 +98,13 @@ impl CutStream {
 
     /// Returns `Pending` while the link is cut in this direction.
     fn poll_open(&mut self, way: Direction, cx: &mut Context<'_>) -> Poll<()> {
+        // A starting node may dial an added one before its parent has named it.
+        if self.other.is_none()
+            && let Some(address) = &self.dialled
+        {
+            self.other = self.faults.added_node_at(address);
+        }
+
         let waiting = match way {
             Direction::In => &mut self.deaf,
             Direction::Out => &mut self.mute,
@@ -178,6 +191,7 @@ mod tests {
                 node: 1,
                 broken,
                 delays: Default::default(),
+                roster: Default::default(),
             },
             clients: String::new(),
             peers: [(addr.clone(), 2)].into(),
@@ -223,6 +237,7 @@ mod tests {
                 node: 1,
                 broken,
                 delays: Default::default(),
+                roster: Default::default(),
             },
             clients: String::new(),
             peers: BTreeMap::new(),

@@ -14,7 +14,7 @@ use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::time::Instant;
 
-use super::{ActiveFaults, Delays, FaultCommand, FaultKind, FaultState, LiveCommand, LiveStatus};
+use super::{ActiveFaults, Delays, FaultCommand, FaultKind, FaultState, LiveCommand, LiveStatus, Roster};
 use crate::runtime::link_stats::RECENT;
 
 /// A message from a node to the parent process, which answers each.
@@ -43,6 +43,8 @@ pub enum ParentMessage {
     Delays(Delays),
     /// Names the nodes that were stopped or killed, and whose processes haven't exited yet.
     Stopping(Vec<NodeId>),
+    /// Names the nodes that the parent runs.
+    Roster(Roster),
 }
 
 fn gone() -> Message {
@@ -85,6 +87,7 @@ impl ParentChannel {
             node,
             broken,
             delays: Arc::default(),
+            roster: Arc::default(),
         };
         let (changed, last_change) = watch::channel(None);
         let (set_stopping, stopping) = watch::channel(Vec::new());
@@ -112,6 +115,11 @@ impl ParentChannel {
     /// The nodes that were still exiting when the parent last answered.
     pub(crate) fn stopping(&self) -> Vec<NodeId> {
         self.stopping.borrow().clone()
+    }
+
+    /// The nodes that the parent runs; none until its first message has arrived.
+    pub(crate) fn roster(&self) -> Roster {
+        self.faults.roster.lock().clone()
     }
 
     pub(crate) fn has_recent_faults(&self) -> bool {
@@ -179,6 +187,7 @@ async fn listen(
                 *faults.delays.lock() = delays;
             }
             Ok(ParentMessage::Stopping(nodes)) => drop(stopping.send_replace(nodes)),
+            Ok(ParentMessage::Roster(roster)) => *faults.roster.lock() = roster,
             Ok(given) => drop(answer.send(given).await),
             Err(error) => tracing::warn!(%error, "undecodable message from the parent process"),
         }

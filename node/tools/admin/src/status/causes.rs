@@ -71,15 +71,18 @@ impl Causes {
         }
     }
 
-    /// Asks a node for the injected faults. Only `gridseal up` injects any, and only a client on its machine
-    /// may ask.
-    pub async fn ask_for_faults(&mut self, address: &str, connector: &Connector) {
-        if is_loopback(address) {
+    /// Asks these nodes for the injected faults, until one knows them. Only the nodes that `gridseal up` has
+    /// started do, and only a client on their machine may ask.
+    pub async fn ask_for_faults(&mut self, addresses: &[&str], connector: &Connector) {
+        for &address in addresses.iter().filter(|address| is_loopback(address)) {
             let client = connector.client([address.to_owned()], TIMEOUT);
             if let Ok(Ok(Ok(response))) =
                 timeout(TIMEOUT, client.request(0, &ApiRequest::get("/api/break"))).await
             {
                 self.faults = response.parse("break").ok();
+            }
+            if self.faults.is_some() {
+                return;
             }
         }
     }

@@ -121,10 +121,11 @@ async fn survey(session: &Session, targets: &Targets) -> Result<(Vec<Report>, Ca
         }
 
         // A node that has seen the elections has also seen the faults of that time.
-        let responding = reports.iter().filter(|report| report.own_status().is_some());
-        if let Some(report) = responding.max_by_key(|report| Some(report.own_status()?.recent_elections)) {
-            causes.ask_for_faults(&report.address, session.connector()).await;
-        }
+        let mut responding = Vec::from_iter(reports.iter().filter(|report| report.own_status().is_some()));
+        responding.sort_by_key(|report| Some(report.own_status()?.recent_elections));
+        let witnesses = Vec::from_iter(responding.iter().rev().map(|report| report.address.as_str()));
+        causes.ask_for_faults(&witnesses, session.connector()).await;
+
         let answered = statuses(&reports);
         let cut_off = causes.cut_off(&answered);
         let mut leadership =

@@ -83,8 +83,15 @@ impl ClusterNodes {
         let health = backend.health_report();
 
         // Follow the members that have joined or moved since the start.
+        let mut joined_apis = health.joined_apis;
+        let added = backend.parent().map(|parent| parent.roster().added);
+        for node in added.unwrap_or_default() {
+            if status.voters.contains(&node.id) || status.learners.contains(&node.id) {
+                joined_apis.entry(node.id).or_insert(node.api);
+            }
+        }
         let mut clients = self.clients.lock();
-        for (id, api) in &health.joined_apis {
+        for (id, api) in &joined_apis {
             if clients
                 .get(id)
                 .is_none_or(|client| client.address(ONLY_NODE) != api)

@@ -16,6 +16,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, Version};
 use axum::response::Response;
 use causes::{Command, message};
+use ledger::NodeId;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -74,7 +75,12 @@ async fn forward(
     command: Result<ParentRequest, ApiError>,
 ) -> Result<Response, ApiError> {
     let parent = parent(state, request).await?;
-    let faults = parent.ask(command?).await.map_err(ApiError::Unbreakable)?;
+    let command = command?;
+    if let ParentRequest::Fault(Some(fault)) | ParentRequest::Delay(fault, _) = command {
+        check_started(state, parent, [fault.node].into_iter().chain(fault.other))?;
+    }
+
+    let faults = parent.ask(command).await.map_err(ApiError::Unbreakable)?;
     let report = FaultReport {
         nodes: faults.nodes,
         links: faults.links,
@@ -84,6 +90,32 @@ async fn forward(
         stopping: parent.stopping(),
     };
     Ok(response::json(StatusCode::OK, json!(report), state.now()))
+}
+
+/// Refuses a member that `up` didn't start. `up` doesn't know the members, and would deny that it exists.
+fn check_started(
+    state: &AppState,
+    parent: &ParentChannel,
+    mut nodes: impl Iterator<Item = NodeId>,
+) -> Result<(), ApiError> {
+    let started = parent.roster().ids;
+    if started.is_empty() {
+        return Ok(());
+    }
+
+    let status = state.backend.status();
+    let members = [status.voters, status.learners].concat();
+    let Some(node) = nodes.find(|node| members.contains(node) && !started.contains(node)) else {
+        return Ok(());
+    };
+    Err(ApiError::Unbreakable(message!(
+        "node {node} is a member, but `{up}` didn't start it, and so can't inject faults into it. Stop that node, make sure that the \
+         cluster file lists it, and start the cluster again after `{down}`. Or replace it with `{remove}` and `{add}`";
+        up = Command::new("up"),
+        down = Command::new("down"),
+        remove = Command::new("member remove").option("id", node),
+        add = Command::new("member add")
+    )))
 }
 
 #[derive(Deserialize)]
