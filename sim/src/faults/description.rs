@@ -1,7 +1,7 @@
 //! Describes each fault in one table without a wildcard or a default, so that a new fault doesn't compile
 //! until it has its row. The methods after the tables answer the questions that other modules ask.
 
-use super::target::Named;
+use super::named::Named;
 use super::{BLINK_MS, Ending, Fault, LineProperty, LinkKind, NodeRef, Order, STRAND_HEALS_MS, Step, Target};
 
 /// One row of the table.
@@ -107,7 +107,7 @@ impl<N: NodeRef> Fault<N> {
                     Hinders::NamedNodes
                 },
                 mechanism: Mechanism::Network,
-                named: partition.named(),
+                named: Named::from(partition),
             },
             Fault::TunnelMtu { ref side, .. } => Description {
                 harm: Harm::Passing,

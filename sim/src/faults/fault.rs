@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use super::line::LineProperty;
-use super::partition::Partition;
-use super::target::{self, NodeRef, Target};
+use super::{NodeRef, Partition, Target};
 
 /// Something that goes wrong. [`description`](super::description) has the properties of each.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -334,7 +333,7 @@ impl<N: NodeRef> fmt::Display for Fault<N> {
                 write!(
                     f,
                     "the MTU between {} and the rest is {bytes} bytes",
-                    target::list(&side)
+                    Target::list(&side)
                 )
             }
             Fault::Reset { node, other } => write!(f, "connections reset: {node}, {other}"),

@@ -4,8 +4,7 @@ use std::fmt;
 
 use super::fault::Fault;
 use super::line::LineProperty;
-use super::partition::Partition;
-use super::target::{NodeRef, Target};
+use super::{NodeRef, Partition, Target};
 
 /// A step of a plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -147,13 +146,6 @@ impl Fault {
     /// Returns the step that heals only this fault.
     pub(crate) fn ends(self) -> Step {
         Step::End(Ending::HealOne(self))
-    }
-}
-
-impl Partition {
-    /// Returns the step that heals only this partition.
-    pub(crate) fn ends(self) -> Step {
-        Fault::Partition(self).ends()
     }
 }
 

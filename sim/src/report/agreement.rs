@@ -235,7 +235,7 @@ fn seals_made(events: &[&Event]) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::faults::Partition;
+    use crate::faults::{Fault, Partition};
     use crate::report::test_events::newest_block;
 
     #[test]
@@ -250,7 +250,7 @@ mod tests {
             (6, n2, newest_block(3, 0)),
             (10, Origin::World, EventKind::Step(partition.clone().into())),
             (15, n1, newest_block(7, 2)),
-            (20, Origin::World, EventKind::Step(partition.ends())),
+            (20, Origin::World, EventKind::Step(Fault::from(partition).ends())),
             (21, n1, newest_block(8, 1)),
             (25, n2, newest_block(8, 0)),
             (30, n1, newest_block(9, 1)),

@@ -7,6 +7,7 @@
 mod children;
 mod cluster_file;
 mod fault_controller;
+pub mod faults;
 mod live_switch;
 mod process;
 mod proxy;

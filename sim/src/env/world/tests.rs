@@ -77,7 +77,7 @@ fn every_shape_of_partition_cuts_its_links_until_it_ends() {
         assert!(!expected.is_empty(), "`{name}` cuts nothing");
 
         let mut steps = Vec::from_iter((4..=6).map(|node| (1, Order::Join { node }.into())));
-        steps.extend([(2, partition.clone().into()), (3, partition.ends())]);
+        steps.extend([(2, partition.clone().into()), (3, Fault::from(partition).ends())]);
         let mut world = world(steps);
         run_until(&mut world, 2);
         assert_eq!(world.net().cuts(), expected, "{name}");
@@ -97,9 +97,9 @@ fn overlapping_cuts_end_independently() {
         (10, partition.clone().into()),
         (20, one_way.clone().into()),
         (20, other.clone().into()),
-        (30, one_way.ends()),
-        (40, other.ends()),
-        (50, partition.ends()),
+        (30, Fault::from(one_way).ends()),
+        (40, Fault::from(other).ends()),
+        (50, Fault::from(partition).ends()),
     ]);
     let mut cuts = Vec::new();
     for ms in [25, 35, 45, 55] {

@@ -147,7 +147,7 @@ fn deaf_follower(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
         };
         plan.add(at, cut.clone());
         plan.add(purged, Order::Snapshot { node: other });
-        plan.add(heals, cut.ends());
+        plan.add(heals, Fault::from(cut).ends());
     }
 
     // Sometimes the follower crashes while it installs that snapshot.

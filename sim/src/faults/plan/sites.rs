@@ -88,9 +88,9 @@ fn lost_file(rng: &mut Rng, nodes: u64, at: u64) -> [(u64, Step); 8] {
         (at, behind.clone().into()),
         (lost, loss),
         (lost, ahead.clone().into()),
-        (lost, behind.ends()),
+        (lost, Fault::from(behind).ends()),
         (restarted, Step::End(Ending::Start { node })),
-        (healed, ahead.ends()),
+        (healed, Fault::from(ahead).ends()),
     ]
 }
 

@@ -71,7 +71,7 @@ pub(crate) fn draw(seed: u64, nodes: u64, end_ms: u64) -> Option<Plan> {
     let partition = Partition::around(*rng.pick(&homes));
     let at = bounds.draw_time(rng);
     plan.add(at, partition.clone());
-    plan.add(draw_end(rng, at), partition.ends());
+    plan.add(draw_end(rng, at), Fault::from(partition).ends());
 
     let rng = &mut Rng::fork(seed, "operations of class star");
     if rng.chance(CHANGES) {

@@ -3,7 +3,6 @@
 mod break_words;
 mod build;
 mod field;
-mod node_id;
 mod step;
 #[cfg(test)]
 pub(crate) mod tests;

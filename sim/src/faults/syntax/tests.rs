@@ -73,7 +73,7 @@ fn variants(source: &'static str, name: &str) -> BTreeSet<&'static str> {
 #[test]
 fn every_variant_is_read_from_a_scenario_and_written_back() {
     let mut all = examples();
-    all.push(("heal", Partition::Ring.ends()));
+    all.push(("heal", Fault::Partition(Partition::Ring).ends()));
     all.push(("mtu", Step::line(1, LineProperty::Mtu, 0)));
     all.push((
         "rot",
@@ -83,7 +83,10 @@ fn every_variant_is_read_from_a_scenario_and_written_back() {
     let mut without_name = BTreeSet::new();
     for (source, name) in [
         (include_str!("../fault.rs"), "Fault"),
-        (include_str!("../partition.rs"), "Partition"),
+        (
+            include_str!("../../../../node/tools/local-cluster/src/faults/partition.rs"),
+            "Partition",
+        ),
         (include_str!("../step.rs"), "Step"),
         (include_str!("../step.rs"), "Ending"),
         (include_str!("../step.rs"), "Order"),

@@ -91,7 +91,7 @@ fn the_words_of_break_are_translated_or_name_the_nearest_fault() {
 
     for (fields, faults) in [
         ("'cut'", vec![Step::from(Partition::around(2))]),
-        ("'end-cut'", vec![Partition::around(2).ends()]),
+        ("'end-cut'", vec![Fault::from(Partition::around(2)).ends()]),
         (
             "'cut'\nother = 1",
             vec![Step::from(Partition::Cut { node: 2, other: 1 })],

@@ -128,7 +128,7 @@ impl Operator {
         self.stop(&newest).await;
         self.restore(copies).await?;
 
-        self.site.borrow_mut().requested.push(cut.ends());
+        self.site.borrow_mut().requested.push(Fault::from(cut).ends());
         self.start(restored).await;
         self.pause(4_000..=9_000).await;
         self.start(nodes).await;

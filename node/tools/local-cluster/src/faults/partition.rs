@@ -1,29 +1,45 @@
 //! The shapes of partition: which links each one cuts, in the simulated network and between real processes
 //! alike.
 //!
-//! Both networks cut what [`Partition::links`] returns, and know no shape. No match that a new shape must
-//! join has a wildcard, so the compiler asks for everything but its word in [scenarios](super::syntax).
+//! The simulator, `sim chaos` and `gridseal break` cut what [`Partition::links`] returns. No match that a new
+//! shape must join has a wildcard, so the compiler asks for everything but its words in scenarios and `break`.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::target::{self, Named, NodeRef, Target};
+use super::target::{NodeRef, Target};
 
 /// A set of links between nodes on which nothing arrives. Clients still reach every node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Partition<N = u64> {
     /// Separates these nodes from the rest in both directions.
-    Split { side: BTreeSet<N> },
+    Split {
+        /// The nodes on one side.
+        side: BTreeSet<N>,
+    },
     /// Cuts one direction of a link. The opposite direction still works.
-    OneWay { from: N, to: N },
+    OneWay {
+        /// The sender.
+        from: N,
+        /// The receiver.
+        to: N,
+    },
     /// Cuts the link between two nodes in both directions.
-    Cut { node: N, other: N },
+    Cut {
+        /// One end.
+        node: N,
+        /// The other end.
+        other: N,
+    },
     /// Each node reaches only its two neighbours in a ring ordered by id.
     Ring,
     /// Simulates a failed switch: resets all peer connections and isolates every node.
     Shatter,
     /// Splits the cluster into two halves. Only this node reaches both.
-    Bridge { node: N },
+    Bridge {
+        /// The node between the halves.
+        node: N,
+    },
 }
 
 impl Partition {
@@ -51,7 +67,7 @@ impl Partition {
     }
 
     /// The links that it cuts in a cluster of these `nodes`, each as its sender and its receiver.
-    pub(crate) fn links(&self, nodes: &[u64]) -> Vec<(u64, u64)> {
+    pub fn links(&self, nodes: &[u64]) -> Vec<(u64, u64)> {
         let mut links = Vec::new();
         for &from in nodes {
             for &to in nodes {
@@ -64,7 +80,7 @@ impl Partition {
     }
 
     /// Why it cuts nothing between these `nodes`, so that no report claims that the cluster survived it.
-    pub(crate) fn why_it_misses(&self, nodes: &[u64]) -> Option<&'static str> {
+    pub fn why_it_misses(&self, nodes: &[u64]) -> Option<&'static str> {
         match self {
             Partition::Ring if nodes.len() < 4 => Some("a ring of fewer than four nodes has all links"),
             Partition::Bridge { .. } if nodes.len() < 3 => Some("it needs three nodes"),
@@ -74,7 +90,7 @@ impl Partition {
     }
 
     /// Whether the connections on its links are reset when it begins, and not just left without answers.
-    pub(crate) fn resets_connections(&self) -> bool {
+    pub fn resets_connections(&self) -> bool {
         *self == Partition::Shatter
     }
 }
@@ -82,30 +98,20 @@ impl Partition {
 #[deny(clippy::wildcard_enum_match_arm)]
 impl<N: NodeRef> Partition<N> {
     /// Separates one node from the rest.
-    pub(crate) fn around(node: N) -> Self {
+    pub fn around(node: N) -> Self {
         Partition::Split { side: [node].into() }
     }
 
     /// Whether it hinders every node, and not just those that it names.
-    pub(crate) fn affects_all_nodes(&self) -> bool {
+    pub fn affects_all_nodes(&self) -> bool {
         match self {
             Partition::Split { .. } | Partition::OneWay { .. } | Partition::Cut { .. } => false,
             Partition::Ring | Partition::Shatter | Partition::Bridge { .. } => true,
         }
     }
 
-    pub(super) fn named(&self) -> Named<N> {
-        match *self {
-            Partition::Split { ref side } => Named::Side(side.clone()),
-            Partition::OneWay { from, to } => Named::Direction(from, to),
-            Partition::Cut { node, other } => Named::Pair(node, other),
-            Partition::Ring | Partition::Shatter => Named::Cluster,
-            Partition::Bridge { node } => Named::Node(node),
-        }
-    }
-
     /// The same shape, with each node replaced.
-    pub(super) fn map_nodes<M: NodeRef>(&self, map: impl Fn(N) -> M) -> Partition<M> {
+    pub fn map_nodes<M: NodeRef>(&self, map: impl Fn(N) -> M) -> Partition<M> {
         match *self {
             Partition::Split { ref side } => Partition::Split {
                 side: side.iter().copied().map(map).collect(),
@@ -128,7 +134,7 @@ impl<N: NodeRef> Partition<N> {
 impl<N: NodeRef> fmt::Display for Partition<N> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.map_nodes::<Target>(N::into) {
-            Partition::Split { side } => write!(f, "partition: {} | the rest", target::list(&side)),
+            Partition::Split { side } => write!(f, "partition: {} | the rest", Target::list(&side)),
             Partition::OneWay { from, to } => write!(f, "one-way partition: {from} > {to}"),
             Partition::Cut { node, other } => write!(f, "the link between {node} and {other} is cut"),
             Partition::Ring => f.write_str("each node reaches only its neighbours in a ring"),
