@@ -22,6 +22,8 @@ mod five_nodes;
 mod help_examples;
 mod invoice_mistakes;
 mod invoices;
+#[cfg(target_os = "linux")]
+mod life_cycle;
 mod live;
 mod log;
 mod narration;

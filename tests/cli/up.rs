@@ -178,21 +178,16 @@ impl UpProcess {
     }
 }
 
-/// The seven lines of figures; of the seals only their number, for signatures go on coming in.
+/// The three lines of figures, and the number of seals and blocks; signatures go on coming in.
 fn figures(out: &str) -> Vec<&str> {
     let words = [
         phrase!("consumption "),
-        phrase!("production "),
-        phrase!("traded by PPA "),
         phrase!("from the grid "),
-        phrase!("to the grid "),
         phrase!("used in the street "),
-        phrase!("seals "),
     ];
-    let lines = out
-        .lines()
-        .map(str::trim)
-        .filter(|line| words.iter().any(|word| line.says_first(word)));
+    let lines = out.lines().map(str::trim).filter(|line| {
+        words.iter().any(|word| line.says_first(word)) || line.says(phrase!("have the same chain"))
+    });
     lines
         .map(|line| line.split(" blocks").next().unwrap_or(line))
         .collect()
@@ -241,7 +236,7 @@ fn gate_the_demonstration_runs_once_and_is_found_again() {
     ] {
         assert!(first.says(expected), "{expected:?} is missing in\n{first}");
     }
-    assert_eq!(figures(&first).len(), 7, "{first}");
+    assert_eq!(figures(&first).len(), 4, "{first}");
     proof_holds(place.dir.path());
     assert!(place.nobody_answers(), "--once leaves nothing behind");
 
@@ -313,7 +308,7 @@ fn gate_killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_
         stdout.omits(phrase!("8 160 meter values booked")),
         "it began anew instead of going on:\n{stdout}"
     );
-    assert_eq!(figures(&stdout).len(), 7, "{stdout}");
+    assert_eq!(figures(&stdout).len(), 4, "{stdout}");
     proof_holds(place.dir.path());
 }
 
@@ -344,7 +339,7 @@ fn gate_an_interrupted_set_up_of_the_street_is_completed() {
         assert_eq!(code, 0, "{stdout}{stderr}");
         stdout
     });
-    assert_eq!(figures(&resumed)[..6], figures(&fresh)[..6]);
+    assert_eq!(figures(&resumed)[..3], figures(&fresh)[..3]);
 }
 
 #[test]
@@ -431,6 +426,8 @@ fn it_comes_up_again_without_a_node_that_was_removed() {
     running.signal(Signal::INT);
     running.0.wait().expect("a child");
 
+    // Without its own copy, the cluster runs on the user's file, which still lists the node.
+    std::fs::remove_file(place.path("data/nodes.toml")).expect("the copy");
     let Output { code, stdout, stderr } = place.up(&["--no-demo", "--once"]);
     assert_eq!(code, 0, "{stdout}{stderr}");
     assert!(stdout.says(phrase!("2 nodes are ready")), "{stdout}");

@@ -11,10 +11,10 @@ use crate::common::{Cluster, python};
 const MARK: &str = "--- the next block ---";
 
 /// `settled` waits until what was sealed is certified, for which someone who types is slow enough.
-/// `cargo run` means what the tests have built.
+/// `cargo run` means what the tests have built. No job and no detached `up` outlives the script.
 const BEFORE: &str = r#"
 set -euo pipefail
-trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
+trap 'kill $(jobs -p) 2>/dev/null || true; for log in */up.log; do gridseal down --data "${log%/*}" &>/dev/null || true; done' EXIT
 metrics() {
     { printf 'GET /metrics HTTP/1.0\r\nHost: %s\r\n\r\n' "$API" >&3; cat <&3; } 3<>"/dev/tcp/${API/://}"
 }

@@ -25,6 +25,7 @@ const GROUPS: [(&str, &[(&str, &str)]); 3] = [
             ("seal", "Seal the epochs of a period"),
             ("bill", "Make an asset's bill, with a proof"),
             ("break", "Cut off, slow down or stop nodes, and mend them"),
+            ("down", "Stop the nodes of up, and delete their data if asked to"),
         ],
     ),
     (
@@ -91,7 +92,7 @@ or a missing or invalid file Â· 3 no node responded, or the outcome is unknown Â
 The simulator runs the same node under partitions and failing disks: see `gridseal-sim --help`.";
 
 /// How many names of options fit on a line.
-const OPTIONS_PER_LINE: usize = 10;
+const OPTIONS_PER_LINE: usize = 11;
 
 /// Replaces the command's help with the groups, a first trade, and the names of the options.
 pub(super) fn grouped(command: clap::Command) -> clap::Command {

@@ -14,6 +14,7 @@ mod r#break;
 mod call;
 mod community;
 mod completions;
+mod down;
 mod exit_code;
 mod fault_wording;
 mod forward;
@@ -69,6 +70,7 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     Up(up::Up),
+    Down(down::Down),
     Node(node::Node),
     Call(call::Call),
     Token(signing::Token),
@@ -102,7 +104,7 @@ enum Command {
 /// The paths of the cluster file and the data directory.
 #[derive(Debug, Clone, Args)]
 struct ClusterPaths {
-    /// The cluster file; by default the data directory's from `up --nodes`, else ./cluster.toml, else the
+    /// The cluster file; by default the data directory's nodes.toml, else ./cluster.toml, else the
     /// built-in one (three nodes, ports 3000-3002 and 4000-4002).
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
@@ -214,6 +216,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
 fn dispatch(command: Command, connector: Connector) -> LocalBoxFuture<'static, Result<(), Failure>> {
     match command {
         Command::Up(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Down(command) => async move { command.run().await }.boxed_local(),
         Command::Node(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Call(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Token(command) => async move { command.run(&connector).await }.boxed_local(),
@@ -303,7 +306,7 @@ mod tests {
     #[test]
     fn help_is_short_and_begins_with_the_commands_of_a_trade() {
         let help = help::grouped(Cli::command()).render_long_help().to_string();
-        assert!(help.lines().count() <= 54, "{help}");
+        assert!(help.lines().count() <= 55, "{help}");
         assert!(help.lines().all(|line| line.chars().count() <= 100), "{help}");
 
         let rows = help.lines().filter(|line| line.starts_with("  "));

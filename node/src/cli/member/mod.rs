@@ -5,6 +5,7 @@
 
 mod card;
 mod endorse;
+mod local;
 
 use std::path::PathBuf;
 
@@ -16,7 +17,7 @@ use admin::members::change::{
 use admin::members::orders::{lead, order};
 use admin::{dial_out, local_nodes, signing};
 use causes::{Failure, Message};
-use clap::{Args, Subcommand};
+use clap::{ArgGroup, Args, Subcommand};
 use config::identity::{self, parse_key_x};
 use config::{Cluster, check_address};
 use gridseal_client::Connector;
@@ -27,6 +28,7 @@ use session::Session;
 use session::leader;
 use terminal::{errln, outln, text};
 
+use self::local::LocalCluster;
 use super::support::admin_options::AdminOptions;
 use super::support::client;
 use crate::cli::printed_commands::{Printed as _, printed};
@@ -35,6 +37,9 @@ use crate::cli::printed_commands::{Printed as _, printed};
 const MOVED: &str = "is registered at that address; put it into the cluster files as well";
 
 /// Add, promote, remove and list members.
+///
+/// While `gridseal up` runs a development cluster, `gridseal member add` without arguments starts a further
+/// voter, and `gridseal member remove --id 4` also stops the node.
 ///
 /// A party joins a jointly founded cluster with a card: `gridseal keys card` on its machine;
 /// `gridseal member add CARD --id 4` at every other party; `gridseal node --join` on its machine.
@@ -64,18 +69,22 @@ pub(super) struct Member {
 enum Action {
     /// Add a node, or accept a node's renewed card.
     ///
+    /// Without arguments, the running `gridseal up` starts a new node on free ports, which is promoted once it
+    /// has caught up. If that is interrupted, the same command finishes it.
+    ///
     /// With a card, this signs the node's registration and promotion, and updates your cluster file and
     /// certificates. If no leader answers, a known node's renewed card still updates your files.
     ///
     /// With --peer and --key, the node becomes a learner, which replicates but doesn't vote.
+    #[command(group = ArgGroup::new("newcomer").args(["card", "peer", "key"]).multiple(true).requires("id"))]
     Add {
         /// The card of the node's party.
-        #[arg(value_name = "CARD", required_unless_present_any = ["peer", "key"], conflicts_with_all = ["peer", "key"])]
+        #[arg(value_name = "CARD", conflicts_with_all = ["peer", "key"])]
         card: Option<PathBuf>,
         /// The node's id. A new node needs an id that was never used. A renewed card takes the id that the
         /// node already has, also if the node has moved.
-        #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
-        id: u64,
+        #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u64).range(1..), requires = "newcomer")]
+        id: Option<u64>,
         /// host:port where the other nodes reach it.
         #[arg(long, value_name = "HOST:PORT", value_parser = address, requires = "key")]
         peer: Option<String>,
@@ -83,7 +92,7 @@ enum Action {
         #[arg(long, value_name = "X", allow_hyphen_values = true, requires = "peer")]
         key: Option<String>,
         /// Accept the card even if your files have a newer one of that node.
-        #[arg(long, conflicts_with_all = ["peer", "key"])]
+        #[arg(long, requires = "card", conflicts_with_all = ["peer", "key"])]
         allow_older: bool,
     },
     /// Make a learner a voter once it has caught up.
@@ -93,7 +102,8 @@ enum Action {
         id: u64,
     },
     /// Remove a node and revoke its key. Its id must not be used again. If its certificate came from a card,
-    /// this also deletes the node from your cluster file and certificates.
+    /// this also deletes the node from your cluster file and certificates. A development cluster's
+    /// `gridseal up` stops the node, and doesn't start it again.
     Remove {
         /// Its id.
         #[arg(long, value_name = "ID")]
@@ -151,8 +161,17 @@ impl Member {
     }
 
     pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
+        if let Action::Remove { id } = self.action
+            && let Some(cluster) = LocalCluster::find(&self.options, connector).await?
+        {
+            return cluster.remove(id).await;
+        }
+        if let Action::Add { id: None, .. } = self.action {
+            let cluster = LocalCluster::find(&self.options, connector).await?;
+            return cluster.ok_or_else(|| local::no_up(&self.options))?.add().await;
+        }
         if let Action::Add {
-            id,
+            id: Some(id),
             card: Some(path),
             allow_older,
             ..
@@ -195,6 +214,7 @@ impl Member {
                 (id, action, "has a new key; restart it")
             }
             Action::Add { id, peer, key, .. } => {
+                let id = id.unwrap_or_default();
                 let key = parse_key_x(&key.unwrap_or_default())
                     .map_err(|error| Failure::usage(format!("--key: {error}")))?;
                 let done = if Membership::Voter.reached(&leader::wait(&session).await?.status, id) {

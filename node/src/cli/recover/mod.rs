@@ -8,7 +8,6 @@ mod wording;
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -34,6 +33,7 @@ use server::cluster::recovery::Source;
 use terminal::{errln, outln, text};
 
 use self::survey::Survey;
+use super::support::confirmation;
 use super::ClusterPaths;
 use super::support::cluster_paths::{self, check_finished};
 use crate::cli::printed_commands::{Printed as _, printed, reporter};
@@ -454,18 +454,7 @@ impl Recover {
         if self.yes {
             return Ok(());
         }
-        if !io::stdin().is_terminal() {
-            return Err(Failure::usage(
-                "nothing was changed; to go ahead, run the same command with --yes".to_owned(),
-            ));
-        }
-        errln!("\n{question} Type yes:");
-        let mut answer = String::new();
-        if io::stdin().read_line(&mut answer).is_ok() && answer.trim().eq_ignore_ascii_case("yes") {
-            Ok(())
-        } else {
-            Err(Failure::refused("nothing was changed".to_owned()))
-        }
+        confirmation::ask(question)
     }
 
     fn report(&self, genesis: &Genesis, lineage: &Lineage, recovery: &Recovery, swap: &Swap) {

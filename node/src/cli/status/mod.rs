@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use admin::status::agreement::{self, CatchUp};
 use admin::status::causes::Causes;
 use admin::status::findings::Findings;
 use admin::status::problems;
@@ -13,7 +14,7 @@ use admin::status::report::{Report, statuses};
 use admin::status::targets::{Targets, nodes_beyond};
 use admin::status::{Unhealthy, links, tls_rollout};
 use admin::{cluster_file, reachability};
-use causes::{Explain as _, Failure, Kind};
+use causes::{Explain as _, Failure, Kind, Message};
 use clap::Args;
 use gridseal_client::Connector;
 use gridseal_client::address::is_dial_out;
@@ -57,8 +58,8 @@ pub(super) struct Status {
     /// Print JSON: a list with each node's response, its newest block, and its problems with their remedies.
     #[arg(long)]
     json: bool,
-    /// Wait until the cluster is healthy, even if no node runs yet, and then show the status. An alarm ends
-    /// the wait.
+    /// Wait until the cluster is healthy, even if no node runs yet, and until all nodes have the newest sealed
+    /// results. Then show the status, and whether the nodes agree. An alarm ends the wait.
     #[arg(long)]
     wait: bool,
     /// How long --wait waits. It then shows the status, and exits with its code.
@@ -73,12 +74,13 @@ impl Status {
         let poll = Poll::new(RECHECK, Duration::from_secs(self.timeout.into()));
         let notice = WaitNotice::new(&reporter());
         let mut findings = self.check(connector).await?;
+        let mut catch_up = CatchUp::default();
         while self.wait
-            && let Err(failure) = self.verdict(&findings)
+            && let Some(awaited) = self.awaited(&findings, &mut catch_up)
             && !findings.has_alarm()
             && poll.again().await
         {
-            notice.on(failure.message);
+            notice.on(awaited);
             findings = self.check(connector).await?;
         }
         // These come after the wait, which serves to restart one node after the other.
@@ -89,6 +91,11 @@ impl Status {
             print_json(&findings)?;
         } else {
             print(&findings);
+            if self.wait
+                && let Some(agreement) = agreement::sentence(&statuses(&findings.reports))
+            {
+                outln!("{agreement}");
+            }
         }
 
         // If no node listens, this says how to start the cluster, as every other command does.
@@ -101,6 +108,14 @@ impl Status {
             }
         }
         self.verdict(&findings)
+    }
+
+    /// Why --wait goes on.
+    fn awaited(&self, findings: &Findings, catch_up: &mut CatchUp) -> Option<Message> {
+        match self.verdict(findings) {
+            Err(failure) => Some(failure.message),
+            Ok(()) => catch_up.awaited(&statuses(&findings.reports)).map(Message::from),
+        }
     }
 
     fn verdict(&self, findings: &Findings) -> Result<(), Failure> {
@@ -170,7 +185,7 @@ fn notes(statuses: &[&NodeStatus], causes: &Causes) -> Vec<String> {
         }
     }
 
-    notes.extend(causes.notes().iter().map(::causes::Message::printed));
+    notes.extend(causes.notes().iter().map(Message::printed));
     match Vec::from_iter(causes.dial_outs.iter().copied())[..] {
         [] => {}
         [node] => notes.push(format!("node {node} only dials out")),

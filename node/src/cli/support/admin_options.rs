@@ -32,9 +32,14 @@ pub(in crate::cli) struct AdminOptions {
 }
 
 impl AdminOptions {
+    /// Whether the command line says which nodes to contact.
+    pub(in crate::cli) fn names_nodes(&self) -> bool {
+        !self.node.is_empty() || self.cluster.is_some()
+    }
+
     /// The data directory. That of a running `up` applies only if the command goes to its nodes.
     pub(in crate::cli) fn data(&self) -> PathBuf {
-        let calls_default = self.node.is_empty() && self.cluster.is_none();
+        let calls_default = !self.names_nodes();
         let running = || Some(cluster_file::running_up().filter(|_| calls_default)?.data);
         self.data
             .clone()

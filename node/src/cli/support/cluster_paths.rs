@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use admin::cluster_file::running_up::RunningUp;
-use admin::cluster_file::{self, DATA, Found, find_with_data, in_data, other_data};
+use admin::cluster_file::{self, DATA, Found, copy, find_with_data, other_data};
 use admin::recovery::repeat::Interrupted;
 use causes::{Command, Failure, at};
 use formatting::shell_word as quoted;
@@ -19,12 +19,12 @@ pub(in crate::cli) fn of(place: &ClusterPaths, connector: &Connector) -> Result<
     Ok(find_with_data(path_of(place).as_deref(), &place.data, connector)?)
 }
 
-/// The file of the command line, else that of the `up` that runs on this data, else the one that `up --nodes`
-/// has written there.
+/// The file of the command line, else that of the `up` that runs on this data, else the data directory's own
+/// copy.
 pub(in crate::cli) fn path_of(place: &ClusterPaths) -> Option<PathBuf> {
     let has_this_data = |up: &RunningUp| up.data.canonicalize().ok() == place.data.canonicalize().ok();
     let running = || cluster_file::running_up().filter(has_this_data)?.cluster;
-    let written = || Some(in_data(&place.data)).filter(|file| file.exists());
+    let written = || Some(copy::path(&place.data)).filter(|file| file.exists());
     place.cluster.clone().or_else(running).or_else(written)
 }
 

@@ -4,6 +4,7 @@ pub(super) mod admin_options;
 pub(super) mod bill_commands;
 pub(super) mod client;
 pub(super) mod cluster_paths;
+pub(super) mod confirmation;
 pub(super) mod conflicts;
 pub(super) mod first_rules;
 pub(super) mod founding_permit;

@@ -2,6 +2,7 @@
 //!
 //! All output is queued, because once the narration has filled the pipe, any other message would block too.
 
+use std::cell::Cell;
 use std::io::{self, Write as _};
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +18,8 @@ const LAST_LINES: Duration = Duration::from_secs(1);
 pub(super) struct Console {
     out: Arc<LogQueue>,
     error: Arc<LogQueue>,
+    /// Until then, a detached `up` diverts the output to its starter.
+    is_in_use: Cell<bool>,
 }
 
 impl Console {
@@ -25,11 +28,13 @@ impl Console {
         Ok(Console {
             out: LogQueue::start(io::stdout()).map_err(broken)?,
             error: LogQueue::start(io::stderr()).map_err(broken)?,
+            is_in_use: Cell::new(false),
         })
     }
 
     /// Queues whatever this process prints, until the console is dropped.
     pub(super) fn queue_output(&self) {
+        self.is_in_use.set(true);
         let out = Arc::clone(&self.out);
         let error = Arc::clone(&self.error);
         output::divert(Some(Box::new(move |stream, text| {
@@ -47,6 +52,8 @@ impl Drop for Console {
     fn drop(&mut self) {
         self.out.drain(LAST_LINES);
         self.error.drain(LAST_LINES);
-        output::divert(None);
+        if self.is_in_use.get() {
+            output::divert(None);
+        }
     }
 }

@@ -1,16 +1,19 @@
 //! `gridseal up`: the whole cluster on this machine, with the demonstration.
 
 mod console;
+mod detach;
 mod narration;
-mod node_count;
+mod nodes;
+mod shape;
+mod stop;
 
 use std::ffi::OsString;
-use std::fs::{File, TryLockError};
+use std::io::IsTerminal as _;
 use std::net::{TcpListener, ToSocketAddrs as _};
 use std::path::Path;
 use std::time::Duration;
 
-use admin::cluster_file::{self, Found, openness};
+use admin::cluster_file::{self, Found, copy, openness};
 use admin::founding::NewCluster;
 use admin::{adoption, local_nodes, plain_text};
 use causes::{Command, Failure};
@@ -22,22 +25,28 @@ use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
 use gridseal_client::Connector;
 use host::log_filter;
-use local_cluster::{Children, FaultController, NodeSpec, readiness, recipes};
+use local_cluster::up_lock::UpLock;
+use local_cluster::{Children, FaultController, readiness, recipes};
+use reporter::{Event, Reporter};
+use session::Session;
 use session::poll::Poll;
 use session::wait_notice::with_notices;
 use terminal::{errln, outln, output};
-use tokio::signal::unix::{SignalKind, signal};
 
 use self::console::Console;
+use self::detach::Starter;
 use self::narration::Narrator;
+use self::nodes::Nodes;
+use self::shape::Shape;
+use self::stop::Stop;
 use super::support::cluster_paths;
 use super::support::first_rules::FirstRules;
 use super::support::founding_permit::Founding;
 use super::support::founding_zone::FoundingZone;
 use super::support::seal_check;
 use super::{ClusterPaths, help, printed_commands};
-use crate::cli::support::client::keyless;
 use crate::cli::printed_commands::{Printed as _, printed};
+use crate::cli::support::client::keyless;
 
 /// How long to wait for exiting nodes to release their ports. A leader may spend five seconds on its
 /// handover.
@@ -51,8 +60,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 ///
 /// The demonstration is the worked example of the EAF's balancing tutorial, and a week of a SimBench-derived
 /// street: 170 meters, 672 quarter-hours and PPAs between neighbours, all settled, sealed and certified by
-/// the nodes. Ctrl-C shuts the nodes down cleanly. A restart keeps the data, and adds to the demonstration
-/// only with --demo, --demo-epochs or --live.
+/// the nodes. Ctrl-C or `gridseal down` shuts the nodes down cleanly. A restart keeps the data, and adds to
+/// the demonstration only with --demo, --demo-epochs or --live.
 ///
 /// After the demonstration, it reports seals, elections, faults and alarms on standard error. Each node logs
 /// to DATA/node-<id>/log, with the filter in GRIDSEAL_LOG or else RUST_LOG; the previous run's log is kept as
@@ -62,10 +71,15 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) struct Up {
     #[command(flatten)]
     pub(super) place: ClusterPaths,
-    /// Found the cluster with this many nodes, from 1 to 9, on consecutive ports. Its cluster file is kept as
-    /// DATA/nodes.toml.
-    #[arg(long, value_name = "N", conflicts_with = "cluster", value_parser = clap::value_parser!(u8).range(1..=9))]
-    nodes: Option<u8>,
+    #[command(flatten)]
+    shape: Shape,
+    /// Keep running in the background, and log to DATA/up.log. The command returns once all nodes are ready and
+    /// the demonstration is over; otherwise it stops them, and fails.
+    #[arg(long, conflicts_with_all = ["once", "print_cluster"])]
+    detach: bool,
+    /// This is the process that --detach has started.
+    #[arg(long, hide = true)]
+    detached: bool,
     /// Start the nodes without the demonstration.
     #[arg(long)]
     no_demo: bool,
@@ -115,11 +129,43 @@ pub(super) struct Up {
 impl Up {
     pub(super) async fn run(self, connector: &Connector) -> Result<(), Failure> {
         if self.print_cluster {
-            return output::print_text(node_count::built_in(self.nodes.map(usize::from))?)
+            return output::print_text(self.shape.built_in()?)
                 .map_err(|error| Failure::broken(format!("standard output: {error}")));
         }
+        let starter = self.detached.then(Starter::connect).transpose()?;
+        let found = self.find_cluster(connector)?;
+        self.check(&found)?;
+        if self.detach {
+            return detach::start(&self.place.data).await;
+        }
+
+        let _lock = UpLock::take(&self.place.data).await?;
+        self.run_nodes(found, starter.as_ref()).await
+    }
+
+    /// A named file gives way to the data directory's copy, if only that has followed the changes of members.
+    fn find_cluster(&self, connector: &Connector) -> Result<Found, Failure> {
+        let data = &self.place.data;
         let found = cluster_paths::of(&self.place, connector)?;
+        if self.place.cluster.is_none() || !copy::has_newer_nodes(data, &found.cluster) {
+            return Ok(found);
+        }
+        Ok(cluster_file::find_with_data(
+            Some(&copy::path(data)),
+            data,
+            connector,
+        )?)
+    }
+
+    /// Refuses a cluster that doesn't suit the options, before anything is written.
+    fn check(&self, found: &Found) -> Result<(), Failure> {
         let cluster = &found.cluster;
+        if self.market && self.shape.epoch_ms > Some(market::LONGEST_EPOCH_MS) {
+            return Err(Failure::usage(format!(
+                "--market needs an --epoch of at most {}s",
+                market::LONGEST_EPOCH_MS / 1_000
+            )));
+        }
         if !cluster.development && self.live {
             let message = "--live continues the demonstration, which only a development cluster can run";
             return Err(Failure::usage(format!("{}: {message}", cluster.source)));
@@ -132,20 +178,21 @@ impl Up {
             let message = "the demonstration makes unsigned calls, which only a development cluster accepts: use --no-demo";
             return Err(Failure::usage(format!("{}: {message}", cluster.source)));
         }
+        let in_plain_text = plain_text::of_all_nodes(cluster, found.file.as_deref(), &self.place.data)?;
+        Ok(openness::check(cluster, in_plain_text, "nothing was started")?)
+    }
+
+    /// Founds the cluster if it is new, and runs its nodes until the work ends or a stop is asked for.
+    async fn run_nodes(&self, found: Found, starter: Option<&Starter>) -> Result<(), Failure> {
         let data = &self.place.data;
-        let in_plain_text = plain_text::of_all_nodes(cluster, found.file.as_deref(), data)?;
-        openness::check(cluster, in_plain_text, "nothing was started")?;
-        let _lock = lock(data)?;
         let Found {
             cluster,
             file,
             connector,
-        } = match self.nodes {
-            Some(count) => node_count::with_count(found, data, count.into())?,
-            None => found,
-        };
-        if self.place.cluster.is_none() {
-            node_count::warn_of_unused_options(file.as_deref(), data);
+        } = self.shape.apply(found, data)?;
+        if file == Some(copy::path(data)) {
+            let original = self.place.cluster.as_deref();
+            shape::warn_of_unused_options(original.unwrap_or(Path::new(cluster_file::HERE)), data);
         }
         let (cluster, file) = if self.market {
             market::with_short_epochs(cluster, file, data)?
@@ -170,7 +217,7 @@ impl Up {
             errln!("{}", output::UNOPTIMISED);
         }
         let mut stop = Stop::new()?;
-        let _announcement = cluster_file::announce(file.as_deref(), data).await;
+        let mut announcement = cluster_file::announce(file.as_deref(), data).await;
         if cluster_file::running_up().is_none_or(|up| up.data != *data) {
             // Another cluster is the default in this directory.
             printed_commands::remember_cluster(file.as_deref(), data);
@@ -182,16 +229,9 @@ impl Up {
             self.rules.check(data, first)?;
         }
         let adopts = is_new && genesis.rules().is_none();
-        if cluster.development {
-            let breakable = |recipe: &mut NodeSpec| recipe.arguments.push("--breakable".into());
-            recipes.iter_mut().for_each(breakable);
-        }
-        if self.founding.is_accepted() {
-            for recipe in &mut recipes {
-                recipe
-                    .arguments
-                    .extend(["--accept".into(), NewCluster::NAME.into()]);
-            }
+        let options = self.node_options(&cluster);
+        for recipe in &mut recipes {
+            recipe.arguments.extend_from_slice(&options);
         }
 
         let logs = Vec::from_iter(recipes.iter().map(|recipe| recipe.log.display().to_string()));
@@ -200,15 +240,45 @@ impl Up {
 
         let console = Console::new()?;
         let faults = FaultController::new(cluster.nodes.iter().map(|node| node.id));
-        let mut children = Children::start(recipes, &env, &faults)?;
+        let (mut children, crash_loops) = Children::start(recipes, &env, &faults)?;
+        let listener = cluster.development.then(|| nodes::listen(data)).flatten();
+        let nodes = Nodes {
+            data,
+            file,
+            options: &options,
+            children: &mut children,
+            faults: &faults,
+            announcement: announcement.as_mut(),
+        };
+        let abandoned = async {
+            match starter {
+                Some(starter) => starter.gave_up().await,
+                None => std::future::pending().await,
+            }
+        };
+
         let outcome = tokio::select! {
-            outcome = self.work(&cluster, adopts, &faults, &console, &connector) => outcome,
-            failure = children.none_starts() => Err(failure),
+            outcome = self.work(&cluster, adopts, &faults, &console, starter, &connector) => outcome,
+            failure = crash_loops.none_starts() => Err(failure),
+            never = nodes.serve(listener.as_ref()) => match never {},
+            () = abandoned => Ok(()),
             () = stop.asked() => Ok(()),
         };
         outln!("Stopping the nodes.");
         children.stop().await;
         outcome
+    }
+
+    /// What each node's command line has besides its paths.
+    fn node_options(&self, cluster: &Cluster) -> Vec<OsString> {
+        let mut options = Vec::new();
+        if cluster.development {
+            options.push("--breakable".into());
+        }
+        if self.founding.is_accepted() {
+            options.extend(["--accept".into(), NewCluster::NAME.into()]);
+        }
+        options
     }
 
     /// Runs the demonstration and trading on the started nodes. `adopts` means that the cluster is new and
@@ -219,18 +289,30 @@ impl Up {
         adopts: bool,
         faults: &FaultController,
         console: &Console,
+        starter: Option<&Starter>,
         connector: &Connector,
     ) -> Result<(), Failure> {
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
         let client = keyless(connector.client(apis, TIMEOUT));
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
-        let ready = readiness::majority(&client, &ids, self.once).await?;
+        let ready = if self.detached {
+            readiness::members(&client, &ids).await?
+        } else {
+            readiness::majority(&client, &ids, self.once).await?
+        };
         let ready: Vec<String> = ready
             .iter()
             .map(|node| client.address(*node).to_owned())
             .collect();
         let urls: Vec<String> = ready.iter().map(|address| api_url(address)).collect();
         outln!("{} nodes are ready: {}", ready.len(), urls.join(" "));
+        if !self.once
+            && let Some(url) = urls.first()
+        {
+            outln!(
+                "Open {url}/ in a browser. Every node also serves the API, described in /api/openapi.json."
+            );
+        }
         if adopts {
             let kept = adoption::begin_with(&client, &self.place.data, self.rules.number()).await?;
             if let Some(kept) = kept {
@@ -270,7 +352,7 @@ impl Up {
         let shown = match self.demonstrate(ready, kept_epochs, connector).await {
             // Keep the cluster running: the demonstration may have failed only because users have added their
             // own data.
-            Err(failure) if !self.once => {
+            Err(failure) if !self.once && !self.detached => {
                 errln!("The demonstration ended early: {}", failure.message.printed());
                 false
             }
@@ -293,19 +375,10 @@ impl Up {
         };
         // Scripts begin when they see the next lines, so the narrator must be watching by then.
         let narrator = self.narrator(cluster, faults, connector).await;
-        outln!(
-            "\nOpen {0}/ in a browser.\n\
-             The API is on every node: POST {0}/api/<service>/<action>, described in /api/openapi.json.\n\
-             Try, in another terminal, from this directory:\n{1}\
-             Ctrl-C stops the nodes.{2}",
-            urls.first().map_or("", String::as_str),
-            self.hints(cluster, shown),
-            if self.quiet {
-                ""
-            } else {
-                " Until then, what they do is shown here, with times in UTC."
-            },
-        );
+        outln!("\n{}", self.next_steps(cluster, shown));
+        if let Some(starter) = starter {
+            starter.release();
+        }
 
         let trading = async {
             if let Some(next) = next
@@ -341,7 +414,7 @@ impl Up {
             return Ok(false);
         }
 
-        let client = with_notices(keyless(connector.client(ready, TIMEOUT)));
+        let client = with_notices(Session::new(connector.client(ready, TIMEOUT), demo_reporter()));
         let Some(proof) = demo::run(&client, &self.place.data, self.demo_epochs, self.demo).await? else {
             return Ok(false);
         };
@@ -359,6 +432,27 @@ impl Up {
             return None;
         }
         Some(Narrator::new(cluster, &self.place.data, faults, connector).await)
+    }
+
+    /// The end of the first screen. Scripts wait for the Ctrl-C in its last line.
+    fn next_steps(&self, cluster: &Cluster, shown: bool) -> String {
+        let hints = self.hints(cluster, shown);
+        if self.detached {
+            let data = &self.place.data;
+            let named_data = (data != Path::new(cluster_file::DATA)).then(|| data.display());
+            return format!(
+                "Try, from this directory:\n{hints}The nodes run in the background, and what they do is logged to {}. `{}` stops them.",
+                detach::log_path(data).display(),
+                Command::new("down").optional("data", named_data).printed()
+            );
+        }
+
+        let narration = if self.quiet {
+            ""
+        } else {
+            " Until then, what they do is shown here, with times in UTC."
+        };
+        format!("Try, in another terminal, from this directory:\n{hints}Ctrl-C stops the nodes.{narration}")
     }
 
     /// Example commands to copy. `shown` means that the demonstration has run, so its data exists.
@@ -384,6 +478,9 @@ impl Up {
             hints.push(Command::new("break partition").operand(last.id));
             hints.push(Command::new("break heal"));
         }
+        if cluster.development {
+            hints.push(Command::new("member add"));
+        }
 
         let lines = hints.iter().map(|hint| format!("  {}\n", hint.printed()));
         lines.collect()
@@ -395,15 +492,20 @@ fn verify_example(proof: &demo::SavedProof, data: &Path) -> Result<(), Failure> 
     let trusted = seal_check::trust_genesis(&identity::genesis_path(data))?;
     let verdict = seal_check::check_seal(&proof.text, &trusted)?;
 
-    outln!(
-        "\nAs an example, the seal of {} was checked offline against the keys in genesis.json:",
-        proof.what
-    );
-    for line in verdict.lines() {
-        outln!("  {line}");
-    }
-    outln!("  Its proof is in {}.", proof.file.display());
+    let headline = verdict.lines().next().unwrap_or_default();
+    outln!("One was checked offline. {headline}");
     Ok(())
+}
+
+/// Shows progress only as a bar on a terminal. As lines, it would be longer than the demonstration's summary.
+fn demo_reporter() -> Reporter {
+    let printer = printed_commands::reporter();
+    let has_bar = std::io::stderr().is_terminal();
+    Reporter::new(move |event| {
+        if has_bar || !matches!(event, Event::Advanced { .. }) {
+            printer.report(event);
+        }
+    })
 }
 
 /// Reports what the cluster does until `trading` ends.
@@ -438,50 +540,6 @@ fn inherited_log_filter() -> Option<(String, OsString)> {
     }
     errln!("The nodes' logs use the filter RUST_LOG={directives:?}, because GRIDSEAL_LOG isn't set.");
     Some(("GRIDSEAL_LOG".to_owned(), directives.into()))
-}
-
-/// SIGINT and SIGTERM.
-struct Stop {
-    interrupt: tokio::signal::unix::Signal,
-    terminate: tokio::signal::unix::Signal,
-}
-
-impl Stop {
-    fn new() -> Result<Self, Failure> {
-        let listen = |kind| {
-            signal(kind).map_err(|error| Failure::broken(format!("can't install a signal handler: {error}")))
-        };
-        Ok(Self {
-            interrupt: listen(SignalKind::interrupt())?,
-            terminate: listen(SignalKind::terminate())?,
-        })
-    }
-
-    async fn asked(&mut self) {
-        tokio::select! {
-            _ = self.interrupt.recv() => {}
-            _ = self.terminate.recv() => {}
-        }
-    }
-}
-
-/// Locks the data directory against a second `up`, until the returned file is closed.
-fn lock(data: &Path) -> Result<File, Failure> {
-    let path = data.join("up.lock");
-    let open = || {
-        identity::create_private_dir(data)?;
-        File::create(&path)
-    };
-    let file = open().map_err(|error| Failure::usage(format!("{}: {error}", path.display())))?;
-    match file.try_lock() {
-        Ok(()) => Ok(file),
-        Err(TryLockError::WouldBlock) => Err(Failure::usage(format!(
-            "{}: another `{up}` is running in this directory; stop it, or choose another directory with --data DIR",
-            data.display(),
-            up = printed("up")
-        ))),
-        Err(TryLockError::Error(error)) => Err(Failure::usage(format!("{}: {error}", path.display()))),
-    }
 }
 
 /// Waits until the ports are free, because the nodes of a killed `up` take a moment to exit. On timeout, the
@@ -544,15 +602,6 @@ mod tests {
             failure.says(phrase!("peer port of node 7")) && failure.contains(&address.to_string()),
             "{failure}"
         );
-    }
-
-    #[test]
-    fn a_data_directory_can_be_locked_by_only_one_up() {
-        let dir = tempfile::tempdir().expect("a temporary directory");
-        let held = lock(dir.path()).expect("the first takes it");
-        assert!(lock(dir.path()).is_err_and(|failure| failure.kind == causes::Kind::Usage));
-        drop(held);
-        lock(dir.path()).expect("free again");
     }
 
     #[tokio::test]

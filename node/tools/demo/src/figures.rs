@@ -266,29 +266,25 @@ fn exact(sum: Sum) -> Result<i64, Failure> {
 impl Figures {
     /// Formats the figures for the terminal.
     pub(super) fn lines(&self) -> Vec<String> {
-        let kwh = |wh: i64| format!("{:>8} kWh", whole_kwh(wh));
         let local = self.production - self.to_grid;
         vec![
-            format!("consumption        {}", kwh(self.consumption)),
             format!(
-                "production         {}   ({} kg CO2eq)",
-                kwh(self.production),
-                thousands(i128::from(self.co2 / 1_000))
-            ),
-            format!(
-                "traded by PPA      {}   under {} contracts",
-                kwh(self.traded),
+                "consumption {} kWh, production {} kWh ({} kg CO2eq), traded by PPA {} kWh under {} contracts",
+                whole_kwh(self.consumption),
+                whole_kwh(self.production),
+                thousands(i128::from(self.co2 / 1_000)),
+                whole_kwh(self.traded),
                 self.contracts
             ),
-            format!("from the grid      {}", kwh(self.from_grid)),
             format!(
-                "to the grid        {}   in {} quarter-hours",
-                kwh(self.to_grid),
+                "from the grid {} kWh, to the grid {} kWh in {} quarter-hours",
+                whole_kwh(self.from_grid),
+                whole_kwh(self.to_grid),
                 self.surplus_epochs
             ),
             format!(
-                "used in the street {}   self-sufficiency {} %, self-consumption {} %",
-                kwh(local),
+                "used in the street {} kWh: self-sufficiency {} %, self-consumption {} %",
+                whole_kwh(local),
                 percent(local, self.consumption),
                 percent(local, self.production)
             ),

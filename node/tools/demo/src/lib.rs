@@ -25,6 +25,7 @@ use session::Session;
 use terminal::{errln, outln};
 use tokio::time::Instant;
 
+use self::figures::Figures;
 use self::street::Street;
 
 pub use own_data::booked_epochs;
@@ -48,8 +49,7 @@ pub async fn run(
         return Ok(None);
     }
     outln!(
-        "\nThe EAF tutorial's example: production1 delivers 500 Wh to seller1, which passes them on to bigbalancer,\n\
-         and takes 200 Wh back to sell to buyer1."
+        "\nThe EAF tutorial: seller1 passes production1's 500 Wh on to bigbalancer, and takes 200 Wh back for buyer1."
     );
     for line in tutorial::run(client).await? {
         outln!("  {line}");
@@ -63,8 +63,7 @@ pub async fn run(
     outln!(
         "\nThe community week: {} meters, {} quarter-hours, derived from SimBench (https://simbench.de), whose data are under\n  \
          the Open Database License (https://opendatacommons.org/licenses/odbl/1-0/).\n  \
-         The plants' owners and their {} PPAs with neighbours are made up.\n  \
-         Solar power counts as 40 g of CO2 per kWh, and the consumption meters report no CO2.",
+         The plants' owners and their {} PPAs with neighbours are made up. Solar power counts as 40 g of CO2 per kWh.",
         week.meters.len(),
         week.epochs.len(),
         street.contracts.len()
@@ -72,49 +71,42 @@ pub async fn run(
     let started = Instant::now();
     load::prepare(client, &week, &street).await?;
     let done = load::run(client, &week).await?;
-    if done.settled == 0 && done.sealed == 0 {
-        outln!("  Already booked: nothing was booked again.");
+    let booked = if done.settled == 0 && done.sealed == 0 {
+        "Already booked: nothing was booked again".to_owned()
     } else {
-        outln!(
-            "  {} meter values booked and {} epochs sealed in {:.1} s",
+        format!(
+            "{} meter values booked and {} epochs sealed in {:.1} s",
             thousands(i128::from(done.settled)),
             done.sealed,
             started.elapsed().as_secs_f64()
-        );
-    }
+        )
+    };
+
     let chain = chains::compare(client).await?;
-    summary(client, &week).await?;
+    let figures = read_figures(client, &week).await?;
+    outln!("{booked}. The nodes' totals match the data:");
+    for line in figures.lines() {
+        outln!("  {line}");
+    }
     outln!(
-        "  seals              {:>8}       in {} blocks, {} of them certified, by {} to {} of {} nodes",
+        "All {} nodes have the same chain of {} seals in {} blocks, {} of them certified, by {} to {} nodes.",
+        client.len(),
         thousands(i128::from(chain.seals)),
         thousands(chain.blocks as i128),
         thousands(chain.certified as i128),
         chain.min_signatures,
-        chain.max_signatures,
-        client.len()
-    );
-    outln!(
-        "\nAll {} nodes have the same chain of {} blocks.",
-        client.len(),
-        chain.blocks
+        chain.max_signatures
     );
 
     let proof = proof::run(client, &week, &street, data).await?;
     Ok(Some(proof))
 }
 
-async fn summary(client: &Session, week: &Week) -> Result<(), Failure> {
-    let figures = match figures::read(client, week).await {
+async fn read_figures(client: &Session, week: &Week) -> Result<Figures, Failure> {
+    match figures::read(client, week).await {
         // Automatic sealing may seal, between two reads, the one epoch that interrupted live trading left
         // open.
-        Err(failure) if failure.kind == Kind::Broken => figures::read(client, week).await?,
-        figures => figures?,
-    };
-    outln!(
-        "\nThese totals were read back from the nodes, and match the data's sum for each meter and for each epoch:"
-    );
-    for line in figures.lines() {
-        outln!("  {line}");
+        Err(failure) if failure.kind == Kind::Broken => figures::read(client, week).await,
+        figures => figures,
     }
-    Ok(())
 }

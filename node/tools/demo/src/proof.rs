@@ -1,6 +1,6 @@
 //! Fetches the proof of one seal and saves it, for a third party to verify offline.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use causes::Failure;
 use gridseal_client::ApiRequest;
@@ -13,12 +13,8 @@ use super::week::Week;
 /// The proof of a seal, which nobody has verified yet.
 #[derive(Debug)]
 pub struct SavedProof {
-    /// The seal's asset and epoch.
-    pub what: String,
     /// The proof as JSON.
     pub text: String,
-    /// The file that it was saved in.
-    pub file: PathBuf,
 }
 
 /// Saves the proof for the household with the most contracts, in the quarter-hour with the most sun.
@@ -54,8 +50,6 @@ pub(super) async fn run(
     std::fs::write(&file, format!("{proof:#}\n"))
         .map_err(|error| Failure::broken(format!("{}: {error}", file.display())))?;
     Ok(SavedProof {
-        what: format!("{seller} in epoch {noon}"),
         text: proof.to_string(),
-        file,
     })
 }

@@ -6,6 +6,7 @@
 //! A child logs to `DATA/node-<id>/log`. Each `up` renames the previous log to `log.old`, so at most two
 //! runs' logs exist.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::os::unix::process::ExitStatusExt as _;
 use std::path::Path;
@@ -38,9 +39,17 @@ const MAX_BACKOFF: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub struct Children {
     watchers: JoinSet<()>,
-    stop: watch::Sender<bool>,
-    /// One message for each node that is in a crash loop and has never started successfully.
-    crash_loops: mpsc::UnboundedReceiver<String>,
+    /// Asks a node's watcher to stop it. The channel closes when the watcher has ended.
+    stops: BTreeMap<u64, watch::Sender<bool>>,
+    env: Vec<(String, OsString)>,
+    faults: FaultController,
+}
+
+/// Reports on the first nodes that are in a crash loop and have never started successfully.
+#[derive(Debug)]
+pub struct CrashLoops {
+    node_count: usize,
+    reports: mpsc::UnboundedReceiver<String>,
 }
 
 impl Children {
@@ -49,48 +58,74 @@ impl Children {
         specs: Vec<NodeSpec>,
         env: &[(String, OsString)],
         faults: &FaultController,
-    ) -> Result<Self, Failure> {
-        let (stop, stopped) = watch::channel(false);
-        let (report, crash_loops) = mpsc::unbounded_channel();
-        let mut watchers = JoinSet::new();
+    ) -> Result<(Self, CrashLoops), Failure> {
+        let mut children = Self {
+            watchers: JoinSet::new(),
+            stops: BTreeMap::new(),
+            env: env.to_vec(),
+            faults: faults.clone(),
+        };
+        let (report, reports) = mpsc::unbounded_channel();
+        let node_count = specs.len();
         for spec in specs {
-            rotate_log(&spec.log).map_err(|error| broken(&spec, &error))?;
-            let running = spec.spawn(env).map_err(|error| broken(&spec, &error))?;
-            watchers.spawn(keep_running(
-                spec,
-                env.to_vec(),
-                running,
-                faults.clone(),
-                stopped.clone(),
-                report.clone(),
-            ));
+            children.watch(spec, report.clone())?;
         }
-        Ok(Self {
-            watchers,
-            stop,
-            crash_loops,
-        })
+        Ok((children, CrashLoops { node_count, reports }))
     }
 
+    /// Starts a further node. Its failure says nothing about the others.
+    pub fn add(&mut self, spec: NodeSpec) -> Result<(), Failure> {
+        let (unheard, _) = mpsc::unbounded_channel();
+        self.watch(spec, unheard)
+    }
+
+    fn watch(&mut self, spec: NodeSpec, crash_loops: mpsc::UnboundedSender<String>) -> Result<(), Failure> {
+        rotate_log(&spec.log).map_err(|error| broken(&spec, &error))?;
+        let running = spec.spawn(&self.env).map_err(|error| broken(&spec, &error))?;
+
+        let (stop, stopped) = watch::channel(false);
+        self.stops.insert(spec.id, stop);
+        self.watchers.spawn(keep_running(
+            spec,
+            self.env.clone(),
+            running,
+            self.faults.clone(),
+            stopped,
+            crash_loops,
+        ));
+        Ok(())
+    }
+
+    /// Stops one node for good, and waits until it has exited.
+    pub async fn remove(&mut self, node: u64) {
+        if let Some(stop) = self.stops.remove(&node) {
+            stop.send_replace(true);
+            stop.closed().await;
+        }
+    }
+
+    /// Stops every node gracefully; kills those that don't within 15 s.
+    pub async fn stop(mut self) {
+        for stop in self.stops.values() {
+            stop.send_replace(true);
+        }
+        while self.watchers.join_next().await.is_some() {}
+    }
+}
+
+impl CrashLoops {
     /// Completes with the last error if every node is in a crash loop and has never run. Otherwise the
     /// failing nodes are restarted indefinitely.
-    pub async fn none_starts(&mut self) -> Failure {
+    pub async fn none_starts(mut self) -> Failure {
         let mut last = String::new();
-        for _ in 0..self.watchers.len() {
-            match self.crash_loops.recv().await {
+        for _ in 0..self.node_count {
+            match self.reports.recv().await {
                 Some(why) => last = why,
                 // The channel closes only after a stop was requested, which is not a failure.
                 None => std::future::pending().await,
             }
         }
         Failure::broken(last)
-    }
-
-    /// Stops every node gracefully; kills those that don't within 15 s.
-    pub async fn stop(mut self) {
-        // No receiver means that every watcher has ended.
-        let _ = self.stop.send(true);
-        while self.watchers.join_next().await.is_some() {}
     }
 }
 
@@ -204,7 +239,7 @@ fn report_exit(
             MAX_BACKOFF.as_secs()
         );
         if !ever_ran {
-            // Sending fails only while `up` is exiting.
+            // Nobody listens for an added node, or while `up` is exiting.
             let _ = crash_loops.send(why);
         }
     }

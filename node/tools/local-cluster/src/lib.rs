@@ -3,9 +3,12 @@
 //!
 //! [`Children`] keeps the nodes of `up` running, and carries out the faults that the [`FaultController`] has
 //! in force. `sim chaos` and the tests start each [`NodeProcess`] themselves, and cut its links in a [`Proxy`].
+//! Other commands reach a running `up` through [`up_lock`] and [`control`], and [`deletion`] removes its files.
 
 mod children;
 mod cluster_file;
+pub mod control;
+pub mod deletion;
 mod fault_controller;
 pub mod faults;
 mod live_switch;
@@ -14,8 +17,9 @@ mod proxy;
 pub mod readiness;
 mod recipes;
 mod throttle;
+pub mod up_lock;
 
-pub use children::{Children, rotate_log};
+pub use children::{Children, CrashLoops, rotate_log};
 pub use cluster_file::{NodeAddresses, cluster_file};
 pub use fault_controller::{FaultController, Imminent};
 pub use live_switch::LiveSwitch;

@@ -42,6 +42,13 @@ pub async fn majority(client: &Session, ids: &[u64], may_time_out: bool) -> Resu
     }
 }
 
+/// Waits until all members among the nodes `ids` are ready, and returns their positions.
+pub async fn members(client: &Session, ids: &[u64]) -> Result<Vec<usize>, Failure> {
+    let (ready, late) = readiness(client, ids, &WaitNotice::new(client.reporter())).await?;
+    warn_of_unlisted_voters(client, ids).await;
+    late.map_or(Ok(ready), Err)
+}
+
 /// Waits until every node says that it is ready.
 pub async fn ready(client: &Session) -> Result<(), Failure> {
     match readiness(client, &[], &WaitNotice::new(client.reporter())).await? {

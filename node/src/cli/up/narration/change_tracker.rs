@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use local_cluster::log_path;
+use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
 use session::leader;
 use tokio::time::Instant;
@@ -34,6 +35,9 @@ pub(super) struct ChangeTracker {
     /// The newest term that had a leader, and that leader.
     leadership: Option<(u64, u64)>,
     has_lost_majority: bool,
+    voters: Vec<u64>,
+    /// The log index as of which `voters` are known.
+    voters_at: u64,
     silent_since: BTreeMap<u64, Instant>,
     troubles: BTreeMap<u64, BTreeSet<Trouble>>,
     /// The newest blocks that were reported, or are about to be.
@@ -84,6 +88,7 @@ impl ChangeTracker {
     /// Takes the present leader and blocks as known.
     pub(super) fn begin(&mut self, statuses: &[Status], now: Instant) {
         self.leadership = leadership(statuses);
+        self.membership(statuses);
         self.batch = Batch::after(None, statuses, now);
     }
 
@@ -91,6 +96,35 @@ impl ChangeTracker {
     pub(super) fn faults(&mut self, faults: Faults) -> Vec<String> {
         let lines = faults.changes_since(&self.faults);
         self.faults = faults;
+        lines
+    }
+
+    /// The lines on voters that have come or gone.
+    pub(super) fn membership(&mut self, statuses: &[Status]) -> Vec<String> {
+        let Some(newest) = statuses.iter().max_by_key(|status| status.applied) else {
+            return Vec::new();
+        };
+        if newest.changing || newest.voters.is_empty() || newest.applied < self.voters_at {
+            return Vec::new();
+        }
+        let earlier = std::mem::replace(&mut self.voters, newest.voters.clone());
+        self.voters_at = newest.applied;
+        if earlier.is_empty() {
+            return Vec::new();
+        }
+
+        let voters = named(&self.voters);
+        let mut lines = Vec::new();
+        for node in self.voters.iter().filter(|node| !earlier.contains(node)) {
+            lines.push(format!(
+                "Node {node} has joined. The cluster now consists of {voters}."
+            ));
+        }
+        for node in earlier.iter().filter(|node| !self.voters.contains(node)) {
+            lines.push(format!(
+                "Node {node} has left. The cluster now consists of {voters}."
+            ));
+        }
         lines
     }
 

@@ -37,6 +37,9 @@ pub(super) struct Narrator {
     client: Client,
     /// The nodes, in the client's order.
     ids: Vec<u64>,
+    /// The cluster as `up` has started it, and the connector for nodes that are added later.
+    cluster: Cluster,
+    connector: Connector,
     faults: FaultController,
     imminent: mpsc::Receiver<Imminent>,
     tracker: ChangeTracker,
@@ -70,6 +73,8 @@ impl Narrator {
         let mut narrator = Narrator {
             client: client_of(cluster, data, connector),
             ids: cluster.nodes.iter().map(|node| node.id).collect(),
+            cluster: cluster.clone(),
+            connector: connector.clone(),
             faults: faults.clone(),
             imminent: faults.observe(),
             tracker: ChangeTracker::new(data),
@@ -103,7 +108,9 @@ impl Narrator {
         };
         print(self.tracker.faults(in_force));
 
+        self.follow_roster();
         let (statuses, silent) = self.statuses().await;
+        print(self.tracker.membership(&statuses));
         print(self.tracker.nodes(&statuses, &silent, Instant::now()));
 
         self.compare(&statuses, is_urgent).await;
@@ -111,6 +118,22 @@ impl Narrator {
             let batch = self.with_earlier_blocks(batch).await;
             self.tracker.follow(batch);
             self.compare(&statuses, is_urgent).await;
+        }
+    }
+
+    /// Turns to the nodes that `up` runs now. They change only in a development cluster, which needs no key.
+    fn follow_roster(&mut self) {
+        let roster = self.faults.roster();
+        let first = self.cluster.nodes.iter().map(|node| (node.id, &node.api));
+        let added = roster.added.iter().map(|node| (node.id, &node.api));
+        let (ids, apis): (Vec<u64>, Vec<&String>) = first
+            .chain(added)
+            .filter(|(id, _)| roster.ids.contains(id))
+            .unzip();
+
+        if ids != self.ids {
+            self.client = self.connector.client(apis.into_iter().cloned(), TIMEOUT);
+            self.ids = ids;
         }
     }
 

@@ -1,5 +1,6 @@
 //! Finds the cluster file that a command uses.
 
+pub mod copy;
 pub mod openness;
 mod own_node;
 pub mod running_up;
@@ -80,11 +81,6 @@ pub fn other_data(data: &Path) -> Option<PathBuf> {
     (other.canonicalize().ok() != data.canonicalize().ok()).then_some(other)
 }
 
-/// Where `up --nodes` keeps its cluster file.
-pub fn in_data(data: &Path) -> PathBuf {
-    data.join("nodes.toml")
-}
-
 /// The `up` that runs in this directory, if its cluster is the default here.
 pub fn running_up() -> Option<RunningUp> {
     RunningUp::find(Path::new("")).filter(is_default)
@@ -113,7 +109,7 @@ fn is_default(up: &RunningUp) -> bool {
     let (Ok(here), Ok(running)) = (Cluster::read(Path::new(HERE)), running) else {
         return false;
     };
-    here.nodes
-        .iter()
-        .any(|node| running.nodes.iter().any(|other| other.api == node.api))
+    here.nodes.iter().any(|node| {
+        running.nodes.iter().any(|other| other.api == node.api) || copy::was_removed(&up.data, node)
+    })
 }

@@ -4,8 +4,8 @@
 //! left behind is ignored.
 
 use std::fs::{File, TryLockError};
-use std::io::Write as _;
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::io;
+use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ const FILE: &str = ".gridseal-up";
 const TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The paths with which `up` runs.
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunningUp {
     /// The cluster file; `None` for the built-in one.
     pub cluster: Option<PathBuf>,
@@ -31,6 +31,7 @@ pub struct RunningUp {
 pub struct Announcement {
     path: PathBuf,
     file: File,
+    up: RunningUp,
 }
 
 impl RunningUp {
@@ -62,13 +63,28 @@ impl RunningUp {
                 return None;
             }
         }
-        let mut announcement = Announcement { path, file };
+        let up = self.clone();
+        let announcement = Announcement { path, file, up };
         announcement.file.set_len(0).ok()?;
-        announcement
-            .file
-            .write_all(&serde_json::to_vec(self).ok()?)
-            .ok()?;
+        announcement.write().ok()?;
         Some(announcement)
+    }
+}
+
+impl Announcement {
+    /// Directs the commands to another cluster file.
+    pub fn set_cluster(&mut self, file: &Path) -> io::Result<()> {
+        self.up.cluster = Some(file.to_owned());
+        self.write()
+    }
+
+    /// Spaces cover the rest of a longer text, because a command that found the file empty would go to another
+    /// cluster.
+    fn write(&self) -> io::Result<()> {
+        let mut text = serde_json::to_vec(&self.up)?;
+        let old_length = usize::try_from(self.file.metadata()?.len()).unwrap_or_default();
+        text.resize(text.len().max(old_length), b' ');
+        self.file.write_all_at(&text, 0)
     }
 }
 
@@ -97,9 +113,13 @@ mod tests {
         std::fs::write(dir.path().join(FILE), stale).expect("a file");
         assert_eq!(RunningUp::find(dir.path()), None);
 
-        let first = up("first").announce(dir.path()).await;
+        let mut first = up("first").announce(dir.path()).await.expect("it is the first");
         assert!(up("second").announce(dir.path()).await.is_none());
         assert_eq!(RunningUp::find(dir.path()), Some(up("first")));
+
+        first.set_cluster(Path::new("a")).expect("a shorter path");
+        let found = RunningUp::find(dir.path()).expect("it still runs");
+        assert_eq!(found.cluster, Some("a".into()));
         drop(first);
         assert!(!dir.path().join(FILE).exists());
     }

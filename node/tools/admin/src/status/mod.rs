@@ -1,5 +1,6 @@
 //! The findings of `gridseal status`: problems that show when the nodes' responses are compared.
 
+pub mod agreement;
 pub mod causes;
 pub mod clocks;
 mod error;

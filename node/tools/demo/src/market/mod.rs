@@ -27,7 +27,8 @@ use self::houses::{GATE, HOUSES, Houses, MARKET, name};
 
 /// The epoch length, unless the cluster file has one of at most [`LONGEST_EPOCH_MS`].
 const EPOCH_MS: u32 = 5_000;
-const LONGEST_EPOCH_MS: u64 = 60_000;
+/// The longest epoch that the street trades.
+pub const LONGEST_EPOCH_MS: u64 = 60_000;
 /// The most epochs that one request books or seals.
 const CATCH_UP: usize = 48;
 
