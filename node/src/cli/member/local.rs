@@ -168,7 +168,8 @@ impl<'a> LocalCluster<'a> {
     /// Removes a node from the members and from the cluster's file, and stops it.
     pub(super) async fn remove(mut self, node: NodeId) -> Result<(), Failure> {
         let is_own = self.nodes.contains(&node);
-        let is_member = Membership::Member.reached(&self.status, node);
+        // The ledger has a new node's key a moment before Raft has the node.
+        let is_member = self.status.member(node).is_some() || Membership::Member.reached(&self.status, node);
         let is_former = self.status.former_members.contains(&node);
 
         // A node whose addition was interrupted may run without being known. The cluster refuses any other
