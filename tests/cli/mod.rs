@@ -31,6 +31,7 @@ mod ppa_offers;
 mod ppa_pools;
 mod ppa_spot;
 mod resealing;
+mod scenario_faults;
 mod signing;
 mod simulated;
 pub mod study;

@@ -2,21 +2,13 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::fmt::Display;
 
 use protocol::response::node::certificate::named;
-
-use server::fault_injection::wire::FaultReport;
-use server::fault_injection::{Delays, FaultKind, FaultState};
+use server::fault_injection::{FaultKind, FaultState};
 
 /// Blocked links, as (sender, receiver).
 type Links = BTreeSet<(u64, u64)>;
-
-/// All faults that are in force.
-#[derive(Default)]
-pub(super) struct Faults {
-    pub(super) state: FaultState,
-    pub(super) delays: Delays,
-}
 
 /// What to say when a fault begins and when it ends, without full stops.
 struct Wording {
@@ -24,73 +16,49 @@ struct Wording {
     ended: String,
 }
 
-impl From<FaultReport> for Faults {
-    fn from(report: FaultReport) -> Faults {
-        Faults {
-            state: FaultState {
-                nodes: report.nodes,
-                links: report.links,
-            },
-            delays: report.delays,
-        }
+/// One line for each fault.
+pub(super) fn list(faults: &FaultState) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (node, kinds) in &faults.nodes {
+        let kinds = Vec::from_iter(kinds.iter().map(|kind| kind.name()));
+        lines.push(format!("Node {node} has injected faults: {}.", kinds.join(", ")));
     }
+
+    let others = further_faults(faults, &FaultState::default());
+    lines.extend(others.into_iter().map(|fault| fault.begun + "."));
+
+    if lines.is_empty() {
+        lines.push("No faults are injected.".to_owned());
+    }
+    lines
 }
 
-impl Faults {
-    pub(super) fn is_down(&self, node: u64) -> bool {
-        self.state.has(node, FaultKind::Stop) || self.state.has(node, FaultKind::Kill)
+/// One line for each fault that has ended or begun.
+pub(super) fn changes(earlier: &FaultState, later: &FaultState) -> Vec<String> {
+    let ended = beyond(earlier, later).map(|fault| fault.ended + " (fault ended).");
+    let begun = beyond(later, earlier).map(|fault| fault.begun + " (injected).");
+    ended.chain(begun).collect()
+}
+
+/// The `faults` that `other` lacks.
+fn beyond(faults: &FaultState, other: &FaultState) -> impl Iterator<Item = Wording> {
+    let mut of_nodes = Vec::new();
+    for (&node, kinds) in &faults.nodes {
+        let kinds = kinds.iter().filter(|kind| !other.has(node, **kind));
+        of_nodes.extend(kinds.filter_map(|kind| of_node(node, *kind)));
     }
+    of_nodes.into_iter().chain(further_faults(faults, other))
+}
 
-    /// One line for each fault.
-    pub(super) fn list(&self) -> Vec<String> {
-        let mut lines = Vec::new();
-        for (node, kinds) in &self.state.nodes {
-            let kinds = Vec::from_iter(kinds.iter().map(|kind| format!("{kind:?}").to_lowercase()));
-            lines.push(format!("Node {node} has injected faults: {}.", kinds.join(", ")));
-        }
-        let links = of_links(self.state.links.clone()).into_iter();
-        lines.extend(
-            links
-                .chain(self.delays.iter().map(of_delay))
-                .map(|fault| fault.begun + "."),
-        );
+/// The `faults` that `other` lacks, apart from those that are listed by node.
+fn further_faults(faults: &FaultState, other: &FaultState) -> Vec<Wording> {
+    let mut wordings = Vec::from_iter(faults.shapes.difference(&other.shapes).map(of_cluster));
+    wordings.extend(of_links(&faults.links - &other.links));
 
-        if lines.is_empty() {
-            lines.push("No faults are injected.".to_owned());
-        }
-        lines
-    }
-
-    /// One line for each fault that has ended or begun.
-    pub(super) fn changes_since(&self, earlier: &Faults) -> Vec<String> {
-        let ended = earlier
-            .beyond(self)
-            .into_iter()
-            .map(|fault| fault.ended + " (fault ended).");
-        let begun = self
-            .beyond(earlier)
-            .into_iter()
-            .map(|fault| fault.begun + " (injected).");
-        ended.chain(begun).collect()
-    }
-
-    /// The faults that `other` lacks.
-    fn beyond(&self, other: &Faults) -> Vec<Wording> {
-        let mut faults = Vec::new();
-        for (&node, kinds) in &self.state.nodes {
-            let kinds = kinds.iter().filter(|kind| !other.state.has(node, **kind));
-            faults.extend(kinds.filter_map(|kind| of_node(node, *kind)));
-        }
-
-        faults.extend(of_links(&self.state.links - &other.state.links));
-        faults.extend(
-            self.delays
-                .iter()
-                .filter(|delay| !other.delays.contains(delay))
-                .map(of_delay),
-        );
-        faults
-    }
+    let delays = faults.delays.iter().filter(|delay| !other.delays.contains(delay));
+    wordings.extend(delays.map(of_delay));
+    wordings.extend(faults.slowdowns.difference(&other.slowdowns).map(of_cluster));
+    wordings
 }
 
 /// Begins a sentence, as in "Nodes 4 and 5 are".
@@ -112,12 +80,22 @@ fn of_node(node: u64, kind: FaultKind) -> Option<Wording> {
         FaultKind::Stop => ("is stopped", "starts again"),
         FaultKind::Kill => ("is killed", "starts again"),
         FaultKind::Lose => ("drops its responses to new writes", "responds to writes again"),
-        FaultKind::Delay | FaultKind::Mend | FaultKind::Heal => return None,
+        FaultKind::Pause => ("is paused", "continues"),
+        FaultKind::Restart => ("stops for a restart", "starts again"),
+        // The state has the others elsewhere, with their details.
+        _ => return None,
     };
     Some(Wording {
         begun: format!("Node {node} {begun}"),
         ended: format!("Node {node} {ended}"),
     })
+}
+
+fn of_cluster(fault: &impl Display) -> Wording {
+    Wording {
+        begun: format!("There is {fault}"),
+        ended: format!("There is no longer {fault}"),
+    }
 }
 
 fn of_delay((a, b, ms): &(u64, u64, u64)) -> Wording {
@@ -168,22 +146,52 @@ fn take_partition(links: &mut Links) -> Option<(Vec<u64>, Vec<u64>)> {
 #[cfg(test)]
 mod tests {
     use phrases::{Only, phrase};
+    use server::fault_injection::{Shape, Slowdown};
 
     use super::*;
 
     #[test]
     fn each_faulty_node_and_blocked_link_gets_one_line() {
-        let mut faults = Faults::default();
-        assert_eq!(faults.list(), [Only(phrase!("No faults are injected."))]);
+        let mut faults = FaultState::default();
+        assert_eq!(list(&faults), [Only(phrase!("No faults are injected."))]);
 
-        faults.state.nodes = [(2, [FaultKind::Cut, FaultKind::Slow].into())].into();
-        faults.state.links = [(1, 2), (2, 1), (3, 1)].into();
+        faults.nodes = [(2, [FaultKind::Cut, FaultKind::Slow].into())].into();
+        faults.links = [(1, 2), (2, 1), (3, 1)].into();
         assert_eq!(
-            faults.list(),
+            list(&faults),
             [
                 Only(phrase!("Node 2 has injected faults: cut, slow.")),
                 Only(phrase!("Nodes 1 and 2 can't reach each other.")),
                 Only(phrase!("Node 1 receives nothing from node 3.")),
+            ]
+        );
+    }
+
+    #[test]
+    fn shapes_and_slowdowns_are_named_when_they_begin_and_end() {
+        let earlier = FaultState {
+            shapes: [Shape::Bridge { node: 2 }].into(),
+            ..FaultState::default()
+        };
+        let later = FaultState {
+            nodes: [(3, [FaultKind::Pause].into())].into(),
+            slowdowns: [Slowdown::SlowDisk {
+                node: 1,
+                ms: Some(80),
+            }]
+            .into(),
+            ..FaultState::default()
+        };
+        assert_eq!(
+            changes(&earlier, &later),
+            [
+                Only(phrase!(
+                    "There is no longer a bridge, so that only node 2 reaches both halves (fault ended)."
+                )),
+                Only(phrase!("Node 3 is paused (injected).")),
+                Only(phrase!(
+                    "There is a slow disk at node 1, with 40 to 80 ms for each sync (injected)."
+                )),
             ]
         );
     }

@@ -13,32 +13,28 @@ use session::poll::Poll;
 use session::{certificate, leader};
 use terminal::outln;
 
+use super::nodes::UpNodes;
 use super::{POLL_INTERVAL, TIMEOUT, faulty_nodes};
 
 /// How long to wait for `cluster.nodes`, which is cached, to show what the nodes have reported.
 const REFRESH: Duration = Duration::from_secs(2);
 
-/// Prints which nodes agree, once the `mended` ones have caught up. `all` calls every node of the survey that
-/// `first` makes.
-pub(super) async fn print(
-    first: &Session,
-    all: &Session,
-    faults: &FaultState,
-    mended: &[u64],
-) -> Result<(), Failure> {
+/// Prints which nodes agree, once the `mended` ones have caught up.
+pub(super) async fn print(nodes: &UpNodes, faults: &FaultState, mended: &[u64]) -> Result<(), Failure> {
+    let all = &nodes.unpaused(faults);
     let newest = statuses(all).await?.iter().map(newest_block).max().unwrap_or(0);
     let faulty = faulty_nodes(faults);
 
     let poll = Poll::new(POLL_INTERVAL, TIMEOUT);
-    let mut survey = first.fetch(0, &request::cluster::Nodes::new()).await?;
+    let mut survey = all.fetch(0, &request::cluster::Nodes::new()).await?;
     for node in mended.iter().filter(|node| !faulty.contains(node)) {
         while !has_caught_up(&survey, *node, newest, faulty.is_empty()) && poll.again().await {
-            survey = first.fetch(0, &request::cluster::Nodes::new()).await?;
+            survey = all.fetch(0, &request::cluster::Nodes::new()).await?;
         }
     }
 
-    while lists_stopped_node(&survey, faults) && poll.again().await {
-        survey = first.fetch(0, &request::cluster::Nodes::new()).await?;
+    while lists_stopped_node(&survey, nodes).await && poll.again().await {
+        survey = all.fetch(0, &request::cluster::Nodes::new()).await?;
     }
 
     // A node that miscalculates seems to agree until its actors have checked the block.
@@ -53,7 +49,7 @@ pub(super) async fn print(
     let statuses = certificate::statuses_after_signing(all).await?;
     let poll = Poll::new(POLL_INTERVAL, REFRESH);
     while statuses.iter().any(|status| is_outdated(&survey, status)) && poll.again().await {
-        survey = first.fetch(0, &request::cluster::Nodes::new()).await?;
+        survey = all.fetch(0, &request::cluster::Nodes::new()).await?;
     }
 
     outln!("{}", survey.agreement);
@@ -69,12 +65,16 @@ async fn statuses(client: &Session) -> Result<Vec<Status>, Failure> {
 }
 
 /// Whether the survey, which is cached, still has the status of a node that is down.
-fn lists_stopped_node(survey: &Nodes, faults: &FaultState) -> bool {
-    let is_down = |node: u64| faults.has(node, FaultKind::Stop) || faults.has(node, FaultKind::Kill);
+async fn lists_stopped_node(survey: &Nodes, nodes: &UpNodes) -> bool {
+    // The faults are read anew, because one with a duration may have ended.
+    let Some(report) = nodes.report().await else {
+        return false;
+    };
+    let faults = report.state();
     survey
         .nodes
         .iter()
-        .any(|one| one.status.is_some() && is_down(one.node))
+        .any(|one| one.status.is_some() && faults.is_silenced(one.node))
 }
 
 /// Whether the survey lacks a node's newest block, or is wrong about its alarm.

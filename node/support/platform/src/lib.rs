@@ -1,5 +1,5 @@
-//! Everything that GridSeal uses of Linux alone: `/proc`, a socket's user, a thread's own priority, and two
-//! file system calls.
+//! Everything that GridSeal uses of Linux alone: `/proc`, a socket's user, a thread's own priority, a signal at
+//! the parent's death, and two file system calls.
 //!
 //! On other Unix systems the functions come from `portable.rs`. There, what a node needs degrades harmlessly,
 //! and measurements and disk faults fail with [`std::io::ErrorKind::Unsupported`].
@@ -17,8 +17,9 @@ use linux as system;
 use portable as system;
 
 pub use system::{
-    allocate, client_user, cpu_seconds, describe_machine, is_in_memory, is_port_used_by, is_stopped,
-    lower_thread_priority, memory, peak_rss, reset_peak_rss, rss, shut_down_file_system, thread_cpu_seconds,
+    allocate, client_user, continue_when_parent_dies, cpu_seconds, describe_machine, is_in_memory,
+    is_port_used_by, is_stopped, lower_thread_priority, memory, peak_rss, reset_peak_rss, rss,
+    shut_down_file_system, thread_cpu_seconds,
 };
 
 /// The size of a disk or of memory.
@@ -57,6 +58,7 @@ mod tests {
         }
         same_signatures!(
             allocate client_user cpu_seconds describe_machine is_in_memory is_port_used_by is_stopped
+            continue_when_parent_dies
             lower_thread_priority memory peak_rss reset_peak_rss rss shut_down_file_system thread_cpu_seconds
         );
         let error = portable::cpu_seconds(std::process::id()).expect_err("no made-up measurement");

@@ -22,6 +22,9 @@ fn needs_linux<T>(what: &str) -> io::Result<T> {
 /// Does nothing: the priority belongs to the whole process here.
 pub fn lower_thread_priority(_niceness: i32) {}
 
+/// Does nothing. A suspended process still gets SIGCONT if its parent's death orphans its process group.
+pub fn continue_when_parent_dies() {}
+
 /// Always false: a socket's process is unknown.
 #[must_use]
 pub fn is_port_used_by(_port: u16, _programs: &[&str]) -> bool {

@@ -1,7 +1,7 @@
 //! Starts, supervises and stops the node processes of `gridseal up`.
 //!
 //! No child outlives its parent (see [`NodeSpec::supervised`]). A child that exits is reported and restarted
-//! with exponential backoff; the others are left alone. Injected faults can stop, kill or restart a child.
+//! with exponential backoff; the others are left alone. Injected faults can stop, kill, pause or restart a child.
 //!
 //! A child logs to `DATA/node-<id>/log`. Each `up` renames the previous log to `log.old`, so at most two
 //! runs' logs exist.
@@ -131,6 +131,7 @@ async fn keep_running(
                 .take()
                 .and_then(|stdin| UnixStream::from_std(stdin).ok()),
         );
+        let mut is_paused = false;
         let ended = loop {
             tokio::select! {
                 () = stop_requested(&mut stop) => {
@@ -144,6 +145,10 @@ async fn keep_running(
                         _ => terminate(&spec, running).await,
                     }
                     break None;
+                }
+                () = faults.pause_changes(spec.id, is_paused) => {
+                    is_paused = !is_paused;
+                    running.signal(if is_paused { Signal::STOP } else { Signal::CONT });
                 }
                 ended = running.wait() => break Some(ended.map_or_else(|error| format!("({error})"), |status| explain_exit(status, &spec.log))),
                 () = sleep_until(started + STARTUP), if exits > 0 => {
@@ -224,6 +229,8 @@ async fn stop_requested(stop: &mut watch::Receiver<bool>) {
 /// Stops a node with SIGTERM, and kills it after [`GRACE`].
 async fn terminate(spec: &NodeSpec, mut child: NodeProcess) {
     child.signal(Signal::TERM);
+    // It may be paused.
+    child.signal(Signal::CONT);
     match timeout(GRACE, child.wait()).await {
         Ok(Ok(ended)) if ended.success() => {}
         Ok(Ok(ended)) => errln!(

@@ -17,7 +17,7 @@ mod throttle;
 
 pub use children::{Children, rotate_log};
 pub use cluster_file::{NodeAddresses, cluster_file};
-pub use fault_controller::{FaultController, Imminent};
+pub use fault_controller::{FaultController, Observer};
 pub use live_switch::LiveSwitch;
 pub use ports::free_address;
 pub use process::{NodeProcess, NodeSpec, last_log_line, read_log};

@@ -1,5 +1,5 @@
 //! Adds latency to a connection without limiting its bandwidth. The node that dialled holds back what it
-//! receives.
+//! receives and what it sends.
 
 use std::collections::VecDeque;
 use std::io;
@@ -8,19 +8,69 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::io::{AsyncRead, ReadBuf};
+use ledger::NodeId;
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, DuplexStream, ReadBuf};
 use tokio::time::{Sleep, sleep};
+
+use super::{ActiveFaults, Direction};
 
 const READ_BYTES: usize = 16 << 10;
 /// The maximum number of delayed reads before the sender has to wait.
 const MAX_READS: usize = 1024;
 
+/// What a stream yields, after the latency of one direction of a link.
+pub(super) struct Delayed<R> {
+    stream: R,
+    faults: ActiveFaults,
+    way: Direction,
+    /// The node at the other end, if known.
+    pub(super) other: Option<NodeId>,
+    queue: DelayQueue,
+}
+
+impl<R> Delayed<R> {
+    pub(super) fn new(stream: R, faults: ActiveFaults, way: Direction, other: Option<NodeId>) -> Self {
+        Delayed {
+            stream,
+            faults,
+            way,
+            other,
+            queue: DelayQueue::default(),
+        }
+    }
+}
+
+impl<R: AsyncRead + Unpin> AsyncRead for Delayed<R> {
+    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let this = self.get_mut();
+        let delay = this.faults.latency(this.way, this.other);
+        this.queue.poll_read(Pin::new(&mut this.stream), delay, cx, buf)
+    }
+}
+
+/// Returns a stream whose data goes on to `stream` after the latency towards the `other` node. That takes a
+/// task, because nobody polls a writer once it has accepted the data. The task ends with either stream.
+pub(super) fn delay_writes(
+    mut stream: impl AsyncWrite + Send + Unpin + 'static,
+    faults: ActiveFaults,
+    other: Option<NodeId>,
+) -> DuplexStream {
+    let (near, far) = tokio::io::duplex(READ_BYTES);
+    let mut delayed = Delayed::new(far, faults, Direction::Out, other);
+    tokio::spawn(async move {
+        // After an error, the next write to `near` fails.
+        let _ = tokio::io::copy(&mut delayed, &mut stream).await;
+        let _ = stream.shutdown().await;
+    });
+    near
+}
+
 /// The results of reads, each with the timer that releases it. An empty one is the end of the stream.
 #[derive(Default)]
-pub(super) struct DelayQueue(VecDeque<(Pin<Box<Sleep>>, io::Result<Bytes>)>);
+struct DelayQueue(VecDeque<(Pin<Box<Sleep>>, io::Result<Bytes>)>);
 
 impl DelayQueue {
-    pub(super) fn poll_read(
+    fn poll_read(
         &mut self,
         mut stream: Pin<&mut impl AsyncRead>,
         delay: Duration,

@@ -2,16 +2,12 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use raft::{BoxFuture, Disk, DiskFile, DiskLock, DiskWork};
 use tokio::time::sleep;
 
 use super::ActiveFaults;
-
-/// The latency that a slow disk adds.
-const DELAY: Duration = Duration::from_millis(200);
 
 /// A node's disk, with injectable delays.
 pub struct SlowDisk<D> {
@@ -27,8 +23,9 @@ struct SlowFile {
 }
 
 async fn delay(faults: &ActiveFaults) {
-    if faults.is_slow() {
-        sleep(DELAY).await;
+    let delay = faults.sync_delay();
+    if !delay.is_zero() {
+        sleep(delay).await;
     }
 }
 

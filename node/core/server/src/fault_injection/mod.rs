@@ -11,81 +11,33 @@ pub mod byzantine;
 mod delay;
 mod disk;
 pub(crate) mod forger;
+mod kind;
 mod live;
 pub(crate) mod lost_response;
 pub(crate) mod machine;
 mod network;
 mod parent_channel;
 mod roster;
+mod state;
 pub mod wire;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::NodeId;
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
+use crate::base::seams::{Entropy as _, SystemEntropy};
+
 pub use disk::SlowDisk;
+pub use kind::FaultKind;
 pub use live::{LiveCommand, LiveState, LiveStatus};
 pub use network::CutNetwork;
 pub use parent_channel::{ParentChannel, ParentMessage, ParentRequest, json_line};
 pub use roster::{AddedNode, Roster};
-
-/// A fault of a node. `Cut`, `Deaf`, `Mute`, `Delay`, `Mend` and `Heal` also apply to a single link.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum FaultKind {
-    /// No traffic passes to or from its peers.
-    Cut,
-    /// No traffic comes from its peers.
-    Deaf,
-    /// No traffic goes to its peers.
-    Mute,
-    /// Each sync of its disk is delayed.
-    Slow,
-    /// It computes wrong seals.
-    Wrong,
-    /// It has stopped gracefully.
-    Stop,
-    /// Its process was killed.
-    Kill,
-    /// Ends all faults.
-    Mend,
-    /// Responses between it and its peers are delayed.
-    Delay,
-    /// It commits new writes, but drops their responses.
-    Lose,
-    /// Ends `Cut`, `Deaf` and `Mute`.
-    Heal,
-}
-
-/// The delayed links: the two nodes, lower id first, and the milliseconds that are added to each round trip.
-pub type Delays = Vec<(NodeId, NodeId, u64)>;
-
-/// A request to inject or remove a fault.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct FaultCommand {
-    /// The target node.
-    pub node: NodeId,
-    /// The kind of fault.
-    pub harm: FaultKind,
-    /// If set, restricts the fault to the link with this node.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub other: Option<NodeId>,
-}
-
-/// The faults in effect in the cluster.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FaultState {
-    /// Faults by node.
-    pub nodes: BTreeMap<NodeId, BTreeSet<FaultKind>>,
-    /// Blocked links, as (sender, receiver).
-    pub links: BTreeSet<(NodeId, NodeId)>,
-}
+pub use state::{Delays, FaultState, Shape, Slowdown};
 
 /// The direction of traffic, seen from this node.
 #[derive(Clone, Copy, Debug)]
@@ -94,29 +46,11 @@ enum Direction {
     Out,
 }
 
-impl FaultState {
-    /// Whether this fault is active on the node.
-    pub fn has(&self, node: NodeId, harm: FaultKind) -> bool {
-        self.nodes.get(&node).is_some_and(|harms| harms.contains(&harm))
-    }
-
-    /// Whether traffic passes from or to another node. An unidentified peer is cut off only if all peers are.
-    fn is_open(&self, node: NodeId, way: Direction, other: Option<NodeId>) -> bool {
-        let (harm, link) = match way {
-            Direction::In => (FaultKind::Deaf, other.map(|other| (other, node))),
-            Direction::Out => (FaultKind::Mute, other.map(|other| (node, other))),
-        };
-        let is_link_cut = link.is_some_and(|link| self.links.contains(&link));
-        !(self.has(node, FaultKind::Cut) || self.has(node, harm) || is_link_cut)
-    }
-}
-
 /// One node's view of the faults, as last sent by its parent.
 #[derive(Clone, Debug)]
 pub struct ActiveFaults {
     node: NodeId,
     broken: watch::Receiver<FaultState>,
-    delays: Arc<Mutex<Delays>>,
     roster: Arc<Mutex<Roster>>,
 }
 
@@ -128,15 +62,14 @@ impl ActiveFaults {
         Some(node.id)
     }
 
-    fn delay(&self, other: Option<NodeId>) -> Duration {
-        let link = other.map(|other| (self.node.min(other), self.node.max(other)));
-        let delays = self.delays.lock();
-        let found = delays.iter().find(|(a, b, _)| Some((*a, *b)) == link);
-        Duration::from_millis(found.map_or(0, |(.., ms)| *ms))
+    /// How long data takes. Only the end that has dialled knows the other one, so it adds all of the latency.
+    fn latency(&self, way: Direction, other: Option<NodeId>) -> Duration {
+        let ms = other.map(|other| self.broken.borrow().latency_ms(self.node, way, other, draw));
+        Duration::from_millis(ms.unwrap_or(0))
     }
 
-    fn is_slow(&self) -> bool {
-        self.broken.borrow().has(self.node, FaultKind::Slow)
+    fn sync_delay(&self) -> Duration {
+        Duration::from_millis(self.broken.borrow().sync_ms(self.node, draw))
     }
 
     fn is_open(&self, way: Direction, other: Option<NodeId>) -> bool {
@@ -152,4 +85,10 @@ impl ActiveFaults {
             std::future::pending().await
         }
     }
+}
+
+fn draw(range: RangeInclusive<u64>) -> u64 {
+    let mut bytes = [0; 8];
+    SystemEntropy.fill(&mut bytes);
+    range.start() + u64::from_le_bytes(bytes) % (range.end() - range.start() + 1)
 }

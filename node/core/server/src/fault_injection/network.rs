@@ -7,9 +7,10 @@ use std::task::{Context, Poll, ready};
 
 use ledger::NodeId;
 use raft::{BoxFuture, BoxStream, Listener, Network};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf, ReadHalf};
+use tokio::time::sleep;
 
-use super::delay::DelayQueue;
+use super::delay::{Delayed, delay_writes};
 use super::{ActiveFaults, Direction};
 
 /// The peer network, with injectable partitions. Client connections are not affected.
@@ -32,6 +33,12 @@ impl<N: Network> Network for CutNetwork<N> {
             // Like a TCP handshake, connecting needs both directions to be open.
             self.suffered.clone().open(Direction::In, other).await;
             self.suffered.clone().open(Direction::Out, other).await;
+            let round_trip =
+                self.suffered.latency(Direction::Out, other) + self.suffered.latency(Direction::In, other);
+            if !round_trip.is_zero() {
+                sleep(round_trip).await;
+            }
+
             let stream = self.inner.dial(addr).await?;
             let mut stream = CutStream::new(stream, self.suffered.clone(), other);
             stream.dialled = Some(addr.to_owned());
@@ -71,7 +78,10 @@ impl Listener for CutListener {
 }
 
 struct CutStream {
-    inner: BoxStream,
+    reader: Delayed<ReadHalf<BoxStream>>,
+    writer: Box<dyn AsyncWrite + Send + Unpin>,
+    /// Whether `writer` passes through [`delay_writes`]. It does so from the first latency on, to keep the order.
+    delays_writes: bool,
     faults: ActiveFaults,
     /// The node at the other end, if known.
     other: Option<NodeId>,
@@ -80,19 +90,20 @@ struct CutStream {
     /// While the link is cut, the futures that resolve when it reopens: one for reads and one for writes.
     deaf: Option<BoxFuture<'static, ()>>,
     mute: Option<BoxFuture<'static, ()>>,
-    delayed: DelayQueue,
 }
 
 impl CutStream {
     fn new(inner: BoxStream, faults: ActiveFaults, other: Option<NodeId>) -> Self {
+        let (reader, writer) = tokio::io::split(inner);
         CutStream {
-            inner,
+            reader: Delayed::new(reader, faults.clone(), Direction::In, other),
+            writer: Box::new(writer),
+            delays_writes: false,
             faults,
             other,
             dialled: None,
             deaf: None,
             mute: None,
-            delayed: DelayQueue::default(),
         }
     }
 
@@ -103,6 +114,7 @@ impl CutStream {
             && let Some(address) = &self.dialled
         {
             self.other = self.faults.added_node_at(address);
+            self.reader.other = self.other;
         }
 
         let waiting = match way {
@@ -127,25 +139,29 @@ impl AsyncRead for CutStream {
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         ready!(self.poll_open(Direction::In, cx));
-        let this = &mut *self;
-        let delay = this.faults.delay(this.other);
-        this.delayed.poll_read(Pin::new(&mut this.inner), delay, cx, buf)
+        Pin::new(&mut self.reader).poll_read(cx, buf)
     }
 }
 
 impl AsyncWrite for CutStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         ready!(self.poll_open(Direction::Out, cx));
-        Pin::new(&mut self.inner).poll_write(cx, buf)
+
+        if !self.delays_writes && !self.faults.latency(Direction::Out, self.other).is_zero() {
+            let direct = std::mem::replace(&mut self.writer, Box::new(tokio::io::sink()));
+            self.writer = Box::new(delay_writes(direct, self.faults.clone(), self.other));
+            self.delays_writes = true;
+        }
+        Pin::new(&mut self.writer).poll_write(cx, buf)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         ready!(self.poll_open(Direction::Out, cx));
-        Pin::new(&mut self.inner).poll_flush(cx)
+        Pin::new(&mut self.writer).poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.inner).poll_shutdown(cx)
+        Pin::new(&mut self.writer).poll_shutdown(cx)
     }
 }
 
@@ -156,9 +172,9 @@ mod tests {
     use raft::TcpNetwork;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::sync::watch;
-    use tokio::time::timeout;
+    use tokio::time::{Instant, timeout};
 
-    use super::super::{FaultKind, FaultState};
+    use super::super::{FaultKind, FaultState, Slowdown};
     use super::*;
 
     /// How long to wait for an operation that should complete, or for one that should be held.
@@ -190,7 +206,6 @@ mod tests {
             suffered: ActiveFaults {
                 node: 1,
                 broken,
-                delays: Default::default(),
                 roster: Default::default(),
             },
             clients: String::new(),
@@ -228,6 +243,48 @@ mod tests {
         }
     }
 
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_link_delays_only_its_direction_and_keeps_the_order_when_it_ends() {
+        let slow = |from, to| FaultState {
+            slowdowns: [Slowdown::SlowLink {
+                from,
+                to,
+                ms: Some(70),
+            }]
+            .into(),
+            ..FaultState::default()
+        };
+        let (breaking, broken) = watch::channel(FaultState::default());
+        let (near, mut other) = tokio::io::duplex(64);
+        let faults = ActiveFaults {
+            node: 1,
+            broken,
+            roster: Default::default(),
+        };
+        let mut node = CutStream::new(Box::new(near), faults, Some(2));
+
+        for (faults, out_ms, in_ms) in [(slow(1, 2), 70, 0), (slow(2, 1), 0, 70), (slow(1, 3), 0, 0)] {
+            breaking.send_replace(faults);
+            let sent = Instant::now();
+            node.write_u8(1).await.expect("sent");
+            assert_eq!(other.read_u8().await.ok(), Some(1));
+            assert_eq!(sent.elapsed().as_millis(), out_ms);
+            other.write_u8(2).await.expect("sent");
+            assert_eq!(node.read_u8().await.ok(), Some(2));
+            assert_eq!(sent.elapsed().as_millis(), out_ms + in_ms);
+        }
+
+        breaking.send_replace(slow(1, 2));
+        node.write_u8(3).await.expect("sent");
+        sleep(Duration::from_millis(1)).await;
+        breaking.send_replace(FaultState::default());
+        node.write_u8(4).await.expect("sent");
+        drop(node);
+        let mut rest = Vec::new();
+        other.read_to_end(&mut rest).await.expect("it ends");
+        assert_eq!(rest, [3, 4]);
+    }
+
     #[tokio::test]
     async fn a_cut_also_blocks_connections_that_the_node_has_accepted() {
         let (breaking, broken) = watch::channel(FaultState::default());
@@ -236,7 +293,6 @@ mod tests {
             suffered: ActiveFaults {
                 node: 1,
                 broken,
-                delays: Default::default(),
                 roster: Default::default(),
             },
             clients: String::new(),

@@ -14,19 +14,18 @@ use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::time::Instant;
 
-use super::{ActiveFaults, Delays, FaultCommand, FaultKind, FaultState, LiveCommand, LiveStatus, Roster};
+use super::wire::Injection;
+use super::{ActiveFaults, FaultKind, FaultState, LiveCommand, LiveStatus, Roster};
 use crate::runtime::link_stats::RECENT;
 
 /// A message from a node to the parent process, which answers each.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum ParentRequest {
     /// Injects or removes a fault; `None` only lists them.
-    Fault(Option<FaultCommand>),
+    Fault(Option<Injection>),
     /// Switches or shows live trading.
     Live(LiveCommand),
-    /// Injects a delay of the given number of milliseconds.
-    Delay(FaultCommand, u64),
 }
 
 /// A message from the parent process to a node.
@@ -39,9 +38,7 @@ pub enum ParentMessage {
     Suffer(FaultState),
     /// The answer to a request about live trading.
     Live(Result<LiveStatus, String>),
-    /// Sets the link delays.
-    Delays(Delays),
-    /// Names the nodes that were stopped or killed, and whose processes haven't exited yet.
+    /// Names the nodes that were told to stop or to restart, and whose processes haven't exited yet.
     Stopping(Vec<NodeId>),
     /// Names the nodes that the parent runs.
     Roster(Roster),
@@ -80,13 +77,15 @@ impl ParentChannel {
         // This call fails if standard input is not a socket.
         socket.local_addr()?;
         socket.set_nonblocking(true)?;
+        // A paused node must run again to see that its parent has gone.
+        platform::continue_when_parent_dies();
+
         let (read, out) = UnixStream::from_std(socket)?.into_split();
         let (set_broken, broken) = watch::channel(FaultState::default());
         let (answer, answers) = mpsc::channel(1);
         let faults = ActiveFaults {
             node,
             broken,
-            delays: Arc::default(),
             roster: Arc::default(),
         };
         let (changed, last_change) = watch::channel(None);
@@ -106,10 +105,6 @@ impl ParentChannel {
 
     pub(crate) fn loses_responses(&self) -> bool {
         self.faults.broken.borrow().has(self.faults.node, FaultKind::Lose)
-    }
-
-    pub(crate) fn delays(&self) -> Delays {
-        self.faults.delays.lock().clone()
     }
 
     /// The nodes that were still exiting when the parent last answered.
@@ -179,12 +174,6 @@ async fn listen(
                     changed.send_replace(Some(Instant::now()));
                 }
                 set_broken.send_replace(broken);
-            }
-            Ok(ParentMessage::Delays(delays)) => {
-                if *faults.delays.lock() != delays {
-                    changed.send_replace(Some(Instant::now()));
-                }
-                *faults.delays.lock() = delays;
             }
             Ok(ParentMessage::Stopping(nodes)) => drop(stopping.send_replace(nodes)),
             Ok(ParentMessage::Roster(roster)) => *faults.roster.lock() = roster,

@@ -12,18 +12,33 @@ const NETWORK = {
 }
 const ITSELF = {
   slow: ['Slow disk', 'slow disk'], wrong: ['Miscalculate', 'miscalculates'], stop: ['Stop', 'stopped'], kill: ['Kill', 'killed'],
-  lose: ['Lose responses', 'loses responses'],
+  lose: ['Lose responses', 'loses responses'], pause: ['Pause', 'paused'], restart: ['Stop and start', 'restarting'],
+}
+
+/** What a shape of partition or a slowdown means for a node, if anything. */
+function detail(own, { fault, node, from, to, ms }) {
+  const direction = own === from ? `to node ${to}` : own === to && `from node ${from}`
+  switch (fault) {
+    case 'one-way': return direction && `one-way cut ${direction}`
+    case 'ring': return 'reaches only its neighbours in a ring'
+    case 'bridge': return own === node && 'the only bridge between two halves'
+    case 'round-trip': return own === node && `round trip of ${ms} ms`
+    case 'slow-link': return direction && `slow link ${direction}${ms ? ` (${ms} ms)` : ''}`
+    case 'slow-disk': return own === node && `slow disk${ms ? ` (up to ${ms} ms)` : ''}`
+    default: return fault
+  }
 }
 
 /** What a node suffers, in words. */
-function suffers(node, { nodes, links, delays }) {
+function suffers(node, { nodes, links, delays, shapes, slowdowns }) {
   const harms = (nodes[node] ?? []).map(harm => NETWORK[harm]?.[1]('all others') ?? ITSELF[harm][1])
   const ends = way => links.filter(link => link[1 - way] === node).map(link => link[way])
   const [silent, deaf] = [ends(0), ends(1)]
   const both = silent.filter(other => deaf.includes(other))
   const apart = [['cut', both], ['deaf', silent.filter(other => !both.includes(other))], ['mute', deaf.filter(other => !both.includes(other))]]
   const delayed = delays.filter(([a, b]) => a === node || b === node).map(([a, b, ms]) => `${NETWORK.delay[1](named([a === node ? b : a]))} by ${ms} ms`)
-  return [...harms, ...delayed, ...apart.filter(([, others]) => others.length).map(([harm, others]) => NETWORK[harm][1](named(others)))]
+  const details = [...shapes, ...slowdowns].map(fault => detail(node, fault)).filter(Boolean)
+  return [...harms, ...details, ...delayed, ...apart.filter(([, others]) => others.length).map(([harm, others]) => NETWORK[harm][1](named(others)))]
 }
 
 /** To whom each node's network is to be cut: the choice outlasts what is drawn anew. */
@@ -43,7 +58,7 @@ export function controls(node, all, faults) {
   const button = (harm, word) => h('button', { id: `${harm}-${node}`, onclick: act(harm) }, word)
   const down = broken.includes('stop') || broken.includes('kill')
   // Without this node there would be no page.
-  const possible = Object.entries(ITSELF).filter(([harm]) => !broken.includes(harm) && !(node === faults.here && ['stop', 'kill'].includes(harm)))
+  const possible = Object.entries(ITSELF).filter(([harm]) => !broken.includes(harm) && !(node === faults.here && ['stop', 'kill', 'pause'].includes(harm)))
   const others = all.filter(other => other !== node)
   const option = (value, word) => h('option', { value, selected: (chosen[node] ?? '') === value }, word)
   return h('div', {},

@@ -24,7 +24,7 @@ export function health({ nodes, agreed, agreement }, faults) {
   const cutOff = nodes.filter(node => node.status && !node.status.majority && !hung.includes(node))
   const well = nodes.filter(node => node.status?.missing.length === 0)
   const starting = nodes.filter(node => node.status?.missing.length && !alarmed.includes(node) && !cutOff.includes(node) && !hung.includes(node))
-  const isInjected = cutOff.some(({ node }) => faults?.delays.length > 0 || nodes.some(other => isCut(node, other.node, faults)))
+  const isInjected = cutOff.some(({ node }) => faults?.delays.length > 0 || faults?.slowdowns.length > 0 || nodes.some(other => isCut(node, other.node, faults)))
   // Where faults can be injected, all nodes share one machine, so there is no network to check.
   const remedy = isInjected ? 'This fault was injected: mend it on the overview' : faults ? 'No link is cut' : 'Check the network'
   const said = []

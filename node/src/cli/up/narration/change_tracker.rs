@@ -7,11 +7,12 @@ use std::time::Duration;
 
 use local_cluster::log_path;
 use protocol::response::node::status::Status;
+use server::fault_injection::FaultState;
 use session::leader;
 use tokio::time::Instant;
 
 use super::blocks::{Batch, Copies};
-use crate::cli::fault_wording::{Faults, subject};
+use crate::cli::fault_wording::{self, subject};
 
 /// How long a node may take to respond, or to confirm and sign a block, before that is reported.
 const GRACE: Duration = Duration::from_secs(3);
@@ -30,7 +31,7 @@ enum Trouble {
 #[derive(Default)]
 pub(super) struct ChangeTracker {
     data: PathBuf,
-    faults: Faults,
+    faults: FaultState,
     /// The newest term that had a leader, and that leader.
     leadership: Option<(u64, u64)>,
     has_lost_majority: bool,
@@ -88,8 +89,8 @@ impl ChangeTracker {
     }
 
     /// The lines on faults that have begun or ended.
-    pub(super) fn faults(&mut self, faults: Faults) -> Vec<String> {
-        let lines = faults.changes_since(&self.faults);
+    pub(super) fn faults(&mut self, faults: FaultState) -> Vec<String> {
+        let lines = fault_wording::changes(&self.faults, &faults);
         self.faults = faults;
         lines
     }
@@ -125,7 +126,7 @@ impl ChangeTracker {
         let mut lines = Vec::new();
         for &node in silent {
             let since = *self.silent_since.entry(node).or_insert(now);
-            if self.faults.is_down(node) {
+            if self.faults.is_silenced(node) {
                 // The fault's own line has said so.
                 self.record(node, Trouble::Silent);
             } else if now - since >= GRACE && self.record(node, Trouble::Silent) {

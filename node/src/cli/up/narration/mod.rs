@@ -14,18 +14,16 @@ use std::time::Duration;
 use config::{Cluster, identity};
 use futures::future::join_all;
 use gridseal_client::{Client, Connector, Error};
-use local_cluster::{FaultController, Imminent};
+use local_cluster::{FaultController, Observer};
 use protocol::request::cluster;
 use protocol::response::books::audit::Block;
 use protocol::response::node::status::Status;
 use server::base::seams::{Clock as _, SystemClock};
 use terminal::text;
-use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 
 use self::blocks::{Batch, Copies};
 use self::change_tracker::ChangeTracker;
-use crate::cli::fault_wording::Faults;
 
 const POLL: Duration = Duration::from_millis(500);
 /// How long a node may take to list blocks.
@@ -37,8 +35,7 @@ pub(super) struct Narrator {
     client: Client,
     /// The nodes, in the client's order.
     ids: Vec<u64>,
-    faults: FaultController,
-    imminent: mpsc::Receiver<Imminent>,
+    observer: Observer,
     tracker: ChangeTracker,
 }
 
@@ -70,8 +67,7 @@ impl Narrator {
         let mut narrator = Narrator {
             client: client_of(cluster, data, connector),
             ids: cluster.nodes.iter().map(|node| node.id).collect(),
-            faults: faults.clone(),
-            imminent: faults.observe(),
+            observer: faults.observe(),
             tracker: ChangeTracker::new(data),
         };
 
@@ -81,27 +77,18 @@ impl Narrator {
     }
 
     pub(super) async fn run(mut self) -> ! {
-        let mut previous = None;
         loop {
             // The fault waits until this is dropped, so that what happened before it is printed before it.
-            let imminent = timeout(POLL, self.imminent.recv()).await.ok().flatten();
-            let kind = imminent.as_ref().map(|imminent| imminent.kind);
-
-            // A partition arrives link by link, and is reported as a whole.
-            if kind.is_none() || kind != previous {
-                self.look(kind.is_some()).await;
-            }
-            previous = kind;
+            let imminent = timeout(POLL, self.observer.imminent.recv()).await.ok().flatten();
+            self.look(imminent.is_some()).await;
         }
     }
 
     /// Reads the nodes, and prints what has changed. `is_urgent` reports blocks without the usual pauses.
     async fn look(&mut self, is_urgent: bool) {
-        let in_force = Faults {
-            state: self.faults.state(),
-            delays: self.faults.delays(),
-        };
-        print(self.tracker.faults(in_force));
+        while let Ok(faults) = self.observer.states.try_recv() {
+            print(self.tracker.faults(faults));
+        }
 
         let (statuses, silent) = self.statuses().await;
         print(self.tracker.nodes(&statuses, &silent, Instant::now()));

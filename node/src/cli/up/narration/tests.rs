@@ -4,13 +4,12 @@ use std::time::Duration;
 use phrases::{Only, Says as _, phrase};
 use protocol::response::node::status::Status;
 use serde_json::json;
-use server::fault_injection::FaultKind;
+use server::fault_injection::{FaultKind, FaultState};
 use session::leader::example_status;
 use tokio::time::Instant;
 
 use super::blocks::Copies;
 use super::change_tracker::ChangeTracker;
-use crate::cli::fault_wording::Faults;
 
 /// Three nodes whose statuses a test sets, and a tracker that watches them.
 struct Scene {
@@ -56,9 +55,8 @@ impl Scene {
     }
 
     fn inject(&mut self, fault: Option<(u64, FaultKind)>) -> Vec<String> {
-        let mut faults = Faults::default();
+        let mut faults = FaultState::default();
         faults
-            .state
             .nodes
             .extend(fault.map(|(node, kind)| (node, [kind].into())));
         self.tracker.faults(faults)

@@ -11,7 +11,8 @@ pub use file_system::{allocate, is_in_memory, shut_down_file_system};
 pub use machine::describe_machine;
 pub use memory::memory;
 pub use process::{
-    cpu_seconds, is_stopped, lower_thread_priority, peak_rss, reset_peak_rss, rss, thread_cpu_seconds,
+    continue_when_parent_dies, cpu_seconds, is_stopped, lower_thread_priority, peak_rss, reset_peak_rss, rss,
+    thread_cpu_seconds,
 };
 pub use socket_user::client_user;
 pub use sockets::is_port_used_by;

@@ -72,6 +72,12 @@ pub fn lower_thread_priority(niceness: i32) {
     let _ = rustix::process::setpriority_process(None, niceness);
 }
 
+/// Has this process sent SIGCONT when its parent dies, so that it isn't left suspended.
+pub fn continue_when_parent_dies() {
+    // Only an invalid signal makes this fail.
+    let _ = rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::CONT));
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

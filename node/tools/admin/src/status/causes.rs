@@ -46,8 +46,8 @@ fn cluster_of(status: &Status) -> Option<ClusterId> {
 
 /// Whether a fault of a node blocks all of its links, in one direction at least.
 fn isolates(fault: FaultKind) -> bool {
-    use FaultKind::{Cut, Deaf, Kill, Mute, Stop};
-    matches!(fault, Cut | Deaf | Mute | Stop | Kill)
+    use FaultKind::{Cut, Deaf, Mute, Restart};
+    matches!(fault, Cut | Deaf | Mute | Restart) || fault.silences()
 }
 
 impl Causes {
@@ -180,7 +180,7 @@ impl Causes {
         problems
     }
 
-    /// Notes on the injected faults that break no link.
+    /// Notes on the injected faults that break no link, and on the shapes of those that do.
     pub fn notes(&self) -> Vec<Message> {
         let Some(faults) = &self.faults else {
             return Vec::new();
@@ -193,18 +193,24 @@ impl Causes {
         let delays = faults.delays.iter();
         let delays = delays
             .map(|(a, b, ms)| format!("the link between nodes {a} and {b} has an injected delay of {ms} ms"));
+        let shapes = faults
+            .shapes
+            .iter()
+            .map(|shape| format!("an injected fault causes {shape}"));
+        let slowdowns = faults
+            .slowdowns
+            .iter()
+            .map(|slowdown| format!("an injected fault causes {slowdown}"));
         own.chain(delays)
+            .chain(shapes)
+            .chain(slowdowns)
             .map(|note| message!("{note}; `{mend}` ends all faults"; mend = Command::new("break mend")))
             .collect()
     }
 }
 
 fn names<'a>(faults: impl IntoIterator<Item = &'a FaultKind>) -> String {
-    let names: Vec<String> = faults
-        .into_iter()
-        .map(|fault| format!("{fault:?}").to_lowercase())
-        .collect();
-    names.join(", ")
+    Vec::from_iter(faults.into_iter().map(|fault| fault.name())).join(", ")
 }
 
 /// The other ends of a node's links, in ascending order.
@@ -254,7 +260,7 @@ mod tests {
     fn a_fault_explains_only_the_links_that_it_breaks() {
         let statuses = [1, 2, 3].map(|node| example_status(&json!({ "node": node })));
         let cut_off = |causes: &Causes| causes.cut_off(&statuses.each_ref());
-        for fault in ["cut", "deaf", "mute", "stop", "kill"] {
+        for fault in ["cut", "deaf", "mute", "stop", "kill", "pause"] {
             let causes = injected(&json!({"3": [fault]}), &json!([]));
             assert!(causes.separates(1, 3) && causes.separates(3, 2) && !causes.separates(1, 2));
             assert_eq!((cut_off(&causes), texts(&causes).len()), (vec![3], 1));

@@ -16,14 +16,13 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, Version};
 use axum::response::Response;
 use causes::{Command, message};
-use ledger::NodeId;
 use serde::Deserialize;
 use serde_json::json;
 
 use crate::api::guard;
 use crate::api::http::{ApiError, AppState, csrf, response};
 use crate::fault_injection::wire::{FaultReport, Injection};
-use crate::fault_injection::{FaultCommand, LiveCommand, ParentChannel, ParentRequest};
+use crate::fault_injection::{LiveCommand, ParentChannel, ParentRequest};
 use crate::runtime::http_server::ClientAddr;
 
 /// Reverse proxies that are recognised by their process. Since version 1.29.7, an unconfigured nginx forwards
@@ -44,27 +43,15 @@ pub(crate) async fn inject(
     request: Parts,
     command: Result<Json<Injection>, JsonRejection>,
 ) -> Response {
-    let expected = "{\"node\": 2, \"harm\": …}, with one of cut, deaf, mute, delay, lose, slow, wrong, stop, kill, mend, heal; and \"other\": 3 for the \
-                    link to that node alone; a delay takes \"ms\": 300";
+    let expected = "{\"node\": 2, \"harm\": …}, with a fault that the help of `break` lists; \"other\": 3 for the link to that node \
+                    alone, or \"nodes\": [2, 3] for several; and \"ms\": 300 for a delay, or \"for_ms\": 5000 for its end";
     let command = match command {
-        Ok(Json(injection)) => Ok(parent_request(injection)),
+        Ok(Json(injection)) => Ok(ParentRequest::Fault(Some(injection))),
         Err(_) => Err(ApiError::invalid("body", "something else".to_owned(), expected)),
     };
 
     let result = forward(&state, &request, command).await;
     result.unwrap_or_else(|error| state.error_response(&error))
-}
-
-fn parent_request(injection: Injection) -> ParentRequest {
-    let command = FaultCommand {
-        node: injection.node,
-        harm: injection.harm,
-        other: injection.other,
-    };
-    match injection.ms {
-        Some(delay_ms) => ParentRequest::Delay(command, delay_ms),
-        None => ParentRequest::Fault(Some(command)),
-    }
 }
 
 /// Passes a command on to `gridseal up`. A client that may not use this route is refused before an invalid
@@ -76,15 +63,17 @@ async fn forward(
 ) -> Result<Response, ApiError> {
     let parent = parent(state, request).await?;
     let command = command?;
-    if let ParentRequest::Fault(Some(fault)) | ParentRequest::Delay(fault, _) = command {
-        check_started(state, parent, [fault.node].into_iter().chain(fault.other))?;
+    if let ParentRequest::Fault(Some(injection)) = &command {
+        check_started(state, parent, injection)?;
     }
 
     let faults = parent.ask(command).await.map_err(ApiError::Unbreakable)?;
     let report = FaultReport {
         nodes: faults.nodes,
         links: faults.links,
-        delays: parent.delays(),
+        delays: faults.delays,
+        shapes: faults.shapes,
+        slowdowns: faults.slowdowns,
         recent_faults: parent.has_recent_faults(),
         here: state.backend.status().node,
         stopping: parent.stopping(),
@@ -93,11 +82,7 @@ async fn forward(
 }
 
 /// Refuses a member that `up` didn't start. `up` doesn't know the members, and would deny that it exists.
-fn check_started(
-    state: &AppState,
-    parent: &ParentChannel,
-    mut nodes: impl Iterator<Item = NodeId>,
-) -> Result<(), ApiError> {
+fn check_started(state: &AppState, parent: &ParentChannel, injection: &Injection) -> Result<(), ApiError> {
     let started = parent.roster().ids;
     if started.is_empty() {
         return Ok(());
@@ -105,7 +90,12 @@ fn check_started(
 
     let status = state.backend.status();
     let members = [status.voters, status.learners].concat();
-    let Some(node) = nodes.find(|node| members.contains(node) && !started.contains(node)) else {
+    let is_affected = |node| injection.named().contains(&node) || injection.divides_all_nodes();
+    let Some(node) = members
+        .iter()
+        .copied()
+        .find(|node| !started.contains(node) && is_affected(*node))
+    else {
         return Ok(());
     };
     Err(ApiError::Unbreakable(message!(

@@ -29,7 +29,7 @@ export function awaitedCertificate({ nodes }) {
 export const differs = ({ node, status }, { agreed }) => status?.actors?.matched === false || Boolean(agreed?.differ.includes(node))
 
 /** The faults of a whole node that break all of its links, in one direction at least. */
-const ISOLATING = ['cut', 'deaf', 'mute', 'stop', 'kill']
+const ISOLATING = ['cut', 'deaf', 'mute', 'stop', 'kill', 'pause']
 export const isIsolated = (node, faults) => (faults?.nodes[node] ?? []).some(fault => ISOLATING.includes(fault))
 
 /** Whether an injected fault breaks the link between two nodes. */
