@@ -19,6 +19,7 @@ use protocol::request::cluster;
 use protocol::response::books::audit::Block;
 use protocol::response::node::status::Status;
 use server::base::seams::{Clock as _, SystemClock};
+use server::fault_injection::FaultKind;
 use terminal::text;
 use tokio::time::{Instant, timeout};
 
@@ -35,6 +36,10 @@ pub(super) struct Narrator {
     client: Client,
     /// The nodes, in the client's order.
     ids: Vec<u64>,
+    /// The cluster as `up` has started it, and the connector for nodes that are added later.
+    cluster: Cluster,
+    connector: Connector,
+    faults: FaultController,
     observer: Observer,
     tracker: ChangeTracker,
 }
@@ -67,6 +72,9 @@ impl Narrator {
         let mut narrator = Narrator {
             client: client_of(cluster, data, connector),
             ids: cluster.nodes.iter().map(|node| node.id).collect(),
+            cluster: cluster.clone(),
+            connector: connector.clone(),
+            faults: faults.clone(),
             observer: faults.observe(),
             tracker: ChangeTracker::new(data),
         };
@@ -90,7 +98,15 @@ impl Narrator {
             print(self.tracker.faults(faults));
         }
 
-        let (statuses, silent) = self.statuses().await;
+        // A call to a paused node would hold up every line until it times out.
+        let faults = self.faults.state();
+        let mut paused = Vec::from_iter(faults.nodes.keys().copied());
+        paused.retain(|node| faults.has(*node, FaultKind::Pause));
+        self.follow_roster(&paused);
+
+        let (statuses, mut silent) = self.statuses().await;
+        silent.extend(paused);
+        print(self.tracker.membership(&statuses));
         print(self.tracker.nodes(&statuses, &silent, Instant::now()));
 
         self.compare(&statuses, is_urgent).await;
@@ -98,6 +114,22 @@ impl Narrator {
             let batch = self.with_earlier_blocks(batch).await;
             self.tracker.follow(batch);
             self.compare(&statuses, is_urgent).await;
+        }
+    }
+
+    /// Turns to the nodes that `up` runs now. They change only in a development cluster, which needs no key.
+    fn follow_roster(&mut self, paused: &[u64]) {
+        let roster = self.faults.roster();
+        let first = self.cluster.nodes.iter().map(|node| (node.id, &node.api));
+        let added = roster.added.iter().map(|node| (node.id, &node.api));
+        let (ids, apis): (Vec<u64>, Vec<&String>) = first
+            .chain(added)
+            .filter(|(id, _)| roster.ids.contains(id) && !paused.contains(id))
+            .unzip();
+
+        if ids != self.ids {
+            self.client = self.connector.client(apis.into_iter().cloned(), TIMEOUT);
+            self.ids = ids;
         }
     }
 
