@@ -111,7 +111,6 @@ impl DelayQueue {
 
 #[cfg(test)]
 mod tests {
-    use tokio::io::AsyncWriteExt as _;
     use tokio::time::Instant;
 
     use super::*;
