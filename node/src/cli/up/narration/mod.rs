@@ -14,18 +14,17 @@ use std::time::Duration;
 use config::{Cluster, identity};
 use futures::future::join_all;
 use gridseal_client::{Client, Connector, Error};
-use local_cluster::{FaultController, Imminent};
+use local_cluster::{FaultController, Observer};
 use protocol::request::cluster;
 use protocol::response::books::audit::Block;
 use protocol::response::node::status::Status;
 use server::base::seams::{Clock as _, SystemClock};
+use server::fault_injection::FaultKind;
 use terminal::text;
-use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 
 use self::blocks::{Batch, Copies};
 use self::change_tracker::ChangeTracker;
-use crate::cli::fault_wording::Faults;
 
 const POLL: Duration = Duration::from_millis(500);
 /// How long a node may take to list blocks.
@@ -41,7 +40,7 @@ pub(super) struct Narrator {
     cluster: Cluster,
     connector: Connector,
     faults: FaultController,
-    imminent: mpsc::Receiver<Imminent>,
+    observer: Observer,
     tracker: ChangeTracker,
 }
 
@@ -76,7 +75,7 @@ impl Narrator {
             cluster: cluster.clone(),
             connector: connector.clone(),
             faults: faults.clone(),
-            imminent: faults.observe(),
+            observer: faults.observe(),
             tracker: ChangeTracker::new(data),
         };
 
@@ -86,30 +85,27 @@ impl Narrator {
     }
 
     pub(super) async fn run(mut self) -> ! {
-        let mut previous = None;
         loop {
             // The fault waits until this is dropped, so that what happened before it is printed before it.
-            let imminent = timeout(POLL, self.imminent.recv()).await.ok().flatten();
-            let kind = imminent.as_ref().map(|imminent| imminent.kind);
-
-            // A partition arrives link by link, and is reported as a whole.
-            if kind.is_none() || kind != previous {
-                self.look(kind.is_some()).await;
-            }
-            previous = kind;
+            let imminent = timeout(POLL, self.observer.imminent.recv()).await.ok().flatten();
+            self.look(imminent.is_some()).await;
         }
     }
 
     /// Reads the nodes, and prints what has changed. `is_urgent` reports blocks without the usual pauses.
     async fn look(&mut self, is_urgent: bool) {
-        let in_force = Faults {
-            state: self.faults.state(),
-            delays: self.faults.delays(),
-        };
-        print(self.tracker.faults(in_force));
+        while let Ok(faults) = self.observer.states.try_recv() {
+            print(self.tracker.faults(faults));
+        }
 
-        self.follow_roster();
-        let (statuses, silent) = self.statuses().await;
+        // A call to a paused node would hold up every line until it times out.
+        let faults = self.faults.state();
+        let mut paused = Vec::from_iter(faults.nodes.keys().copied());
+        paused.retain(|node| faults.has(*node, FaultKind::Pause));
+        self.follow_roster(&paused);
+
+        let (statuses, mut silent) = self.statuses().await;
+        silent.extend(paused);
         print(self.tracker.membership(&statuses));
         print(self.tracker.nodes(&statuses, &silent, Instant::now()));
 
@@ -122,13 +118,13 @@ impl Narrator {
     }
 
     /// Turns to the nodes that `up` runs now. They change only in a development cluster, which needs no key.
-    fn follow_roster(&mut self) {
+    fn follow_roster(&mut self, paused: &[u64]) {
         let roster = self.faults.roster();
         let first = self.cluster.nodes.iter().map(|node| (node.id, &node.api));
         let added = roster.added.iter().map(|node| (node.id, &node.api));
         let (ids, apis): (Vec<u64>, Vec<&String>) = first
             .chain(added)
-            .filter(|(id, _)| roster.ids.contains(id))
+            .filter(|(id, _)| roster.ids.contains(id) && !paused.contains(id))
             .unzip();
 
         if ids != self.ids {
