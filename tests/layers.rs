@@ -20,10 +20,11 @@ use serde_json::Value;
 const MAX_FILES: usize = 22;
 
 /// The libraries of the commands. They return values, and leave the terminal to the program.
-const QUIET_LIBRARIES: [&str; 7] = [
+const QUIET_LIBRARIES: [&str; 8] = [
     "node/billing/certifier",
     "node/billing/community-manager",
     "node/billing/ppa",
+    "node/billing/trading",
     "node/core/session",
     "node/metering/upload",
     "node/tools/admin",

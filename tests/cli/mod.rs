@@ -24,6 +24,7 @@ mod invoice_mistakes;
 mod invoices;
 mod live;
 mod log;
+mod market;
 mod narration;
 mod options;
 mod ppa;

@@ -44,7 +44,7 @@ fn old_files_are_imported_with_consent_and_billed() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn three_parties_trade_and_verify_their_bills() {
+fn a_market_clears_and_its_bills_are_verified() {
     Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/trading.md"));
 }
 

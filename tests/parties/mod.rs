@@ -12,6 +12,7 @@ mod hosts;
 mod https_page;
 mod late_signatures;
 mod market;
+mod market_command;
 mod own_files;
 mod own_node;
 pub mod ppa_invoices;

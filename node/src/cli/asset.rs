@@ -15,7 +15,7 @@ use terminal::text;
 
 use super::printed_commands::{Printed as _, printable_failure, printed, quoted};
 use super::support::client::Connection;
-use super::support::id::parse_id;
+use super::support::id::{parse_id, parse_new_id};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -38,7 +38,7 @@ enum Verb {
 #[derive(Debug, Args)]
 struct Add {
     /// The asset's id, such as barn/house.
-    #[arg(value_parser = new_id)]
+    #[arg(value_parser = parse_new_id)]
     id: String,
     /// The existing asset that covers its deficit and takes its surplus; by default the grid.
     #[arg(long, value_name = "ASSET", value_parser = parse_id)]
@@ -52,16 +52,6 @@ impl Command {
         let Verb::Add(add) = self.verb;
         add.run(connector).await.map_err(printable_failure)
     }
-}
-
-/// Refuses a role's scope in place of an id, because assets can't be deleted.
-fn new_id(text: &str) -> Result<String, String> {
-    if text.ends_with(['/', '*']) {
-        return Err(
-            "this is a scope of several assets; expected the id of one, such as barn/house".to_owned(),
-        );
-    }
-    parse_id(text)
 }
 
 async fn look_up(client: &Session, id: &str) -> Result<Response, Failure> {

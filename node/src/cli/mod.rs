@@ -22,6 +22,7 @@ mod import;
 mod invoice;
 mod keys;
 mod log;
+mod market;
 mod member;
 mod node;
 mod ppa;
@@ -79,6 +80,7 @@ enum Command {
     Role(role::Command),
     Asset(asset::Command),
     Ppa(ppa::Command),
+    Market(market::Command),
     Book(book::Book),
     Seal(seal::Command),
     Bill(bill::Command),
@@ -224,6 +226,7 @@ fn dispatch(command: Command, connector: Connector) -> LocalBoxFuture<'static, R
         Command::Role(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Asset(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Ppa(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Market(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Book(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Seal(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Bill(command) => async move { command.run(&connector).await }.boxed_local(),

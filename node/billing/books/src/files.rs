@@ -70,7 +70,7 @@ fn create_private(path: &Path, content: &[u8]) -> io::Result<()> {
 
 /// Writes all files under temporary names before it renames any, so that a full disk leaves the old ones as
 /// they were.
-pub(crate) fn write_together(files: &[(&Path, &[u8])]) -> Result<(), FileError> {
+pub fn write_together(files: &[(&Path, &[u8])]) -> Result<(), FileError> {
     let partial = |path: &Path| path.with_added_extension(PARTIAL);
     let remove_partials = || {
         for (path, _) in files {

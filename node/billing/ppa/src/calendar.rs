@@ -41,6 +41,16 @@ impl Calendar {
         self.clock.epoch_ms
     }
 
+    /// The time at which the calendar was made.
+    pub fn clock(&self) -> EpochClock {
+        self.clock
+    }
+
+    /// The zone of its dates.
+    pub fn zone(&self) -> &TimeZone {
+        &self.zone
+    }
+
     /// For `from` the first epoch that is meant, and for `to` the first one after those.
     pub fn read(&self, option: &'static str, text: &str) -> Result<u64, Error> {
         // As an epoch, 2027 is in 1970, so a price that is meant for next year would replace all earlier
@@ -85,18 +95,27 @@ impl Calendar {
 
     /// When an epoch begins.
     pub fn show(&self, epoch: u64) -> String {
-        let format = if self.clock.epoch_ms.is_multiple_of(60_000) {
-            "%Y-%m-%d %H:%M %Z"
-        } else {
-            "%Y-%m-%d %H:%M:%S%.f %Z"
-        };
         match self.start(epoch) {
-            Some(time) => time
-                .to_zoned_datetime(self.zone.clone())
-                .strftime(format)
-                .to_string(),
+            Some(time) => self.local(time),
             None => format!("epoch {epoch}"),
         }
+    }
+
+    /// A time in Unix milliseconds, which may lie within an epoch.
+    pub fn show_time(&self, ms: u64) -> String {
+        self.local(Timestamp::from_millisecond(ms.cast_signed()).unwrap_or(Timestamp::MAX))
+    }
+
+    fn local(&self, time: Timestamp) -> String {
+        let has_seconds = !self.clock.epoch_ms.is_multiple_of(60_000) || time.as_millisecond() % 60_000 != 0;
+        let format = if has_seconds {
+            "%Y-%m-%d %H:%M:%S%.f %Z"
+        } else {
+            "%Y-%m-%d %H:%M %Z"
+        };
+        time.to_zoned_datetime(self.zone.clone())
+            .strftime(format)
+            .to_string()
     }
 }
 

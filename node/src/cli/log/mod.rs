@@ -72,7 +72,7 @@ impl Command {
             epoch_ms: reader.genesis.epoch_ms,
         };
         let filter = self.filter.get();
-        let mut narrator = Narrator::new(&filter, &calendar, filter.all || self.json);
+        let mut narrator = Narrator::new(&filter, &calendar, &reader.genesis, filter.all || self.json);
 
         let mut newest = VecDeque::new();
         let mut keep = |step: &Step<'_>| {

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use formatting::{list, plural};
 use jiff::tz::TimeZone;
 use ledger::crypto::jws::base64url;
-use ledger::{Action, Applied, Body, Digest, Envelope, Event, Ledger, Outcome, PublicKey, Role, Timestamp};
+use ledger::{
+    Action, Applied, Body, Digest, Envelope, Event, Genesis, Ledger, Outcome, PublicKey, Role, Timestamp,
+};
 use raft::Payload;
 use serde::Serialize;
 use server::audit::record::Record;
@@ -72,16 +74,24 @@ pub struct Narrator<'a> {
     calendar: &'a Calendar,
     /// Sealing a month with few values makes thousands of these.
     shows_empty_seals: bool,
+    /// Whether every client may read open orders, as in a development cluster.
+    shows_open_orders: bool,
     requests: BTreeMap<Digest, Request>,
 }
 
 impl<'a> Narrator<'a> {
     /// Starts at the genesis.
-    pub fn new(filter: &'a Filter, calendar: &'a Calendar, shows_empty_seals: bool) -> Narrator<'a> {
+    pub fn new(
+        filter: &'a Filter,
+        calendar: &'a Calendar,
+        genesis: &Genesis,
+        shows_empty_seals: bool,
+    ) -> Narrator<'a> {
         Narrator {
             filter,
             calendar,
             shows_empty_seals,
+            shows_open_orders: genesis.development,
             requests: BTreeMap::new(),
         }
     }
@@ -104,6 +114,7 @@ impl<'a> Narrator<'a> {
             calendar: self.calendar,
             ledger: step.ledger,
             has_heading: true,
+            unsealed_until: self.unsealed_until(),
         };
         for event in &applied.events {
             let Event::Cleared(cleared) = event else {
@@ -134,6 +145,14 @@ impl<'a> Narrator<'a> {
             }
         }
         lines
+    }
+
+    /// The nodes withhold open books from an auditor, but not refused orders, and a disk withholds nothing.
+    fn unsealed_until(&self) -> u64 {
+        if self.shows_open_orders {
+            return u64::MAX;
+        }
+        jiff::Timestamp::now().as_millisecond().max(0).cast_unsigned()
     }
 
     fn action(&mut self, key: PublicKey, effects: &Effects<'_>, wording: &Wording<'_>) -> Option<Line> {
@@ -278,6 +297,8 @@ pub fn describe(ledger: &Ledger, zone: TimeZone, index: u64, envelope: &Envelope
         calendar: &calendar,
         ledger,
         has_heading: false,
+        // The book of a lost order may never have reached its gate.
+        unsealed_until: 0,
     };
 
     let signer = signer(ledger, &envelope.signer);

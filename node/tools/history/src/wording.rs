@@ -1,12 +1,12 @@
-//! Words meter values, PPAs and seals in kWh, cents and local times. Other actions keep the sentences that
-//! their signers were shown.
+//! Words meter values, PPAs, orders and seals in kWh, cents and local times. Other actions keep the sentences
+//! that their signers were shown.
 
 use std::fmt::Display;
 
-use formatting::{cents, counted, kwh};
+use formatting::{abridged_list, cents, counted, kwh};
 use jiff::ZonedDateTime;
 use jiff::tz::TimeZone;
-use ledger::market::Cleared;
+use ledger::market::{Cleared, MarketKind, MarketTerms, Order, OrderList, Side};
 use ledger::model::contract::ppa::Replacement;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::model::estimate::is_mark;
@@ -16,7 +16,7 @@ use server::api::summary;
 
 use crate::effects::Effects;
 
-/// The maximum number of meters that the summary of a batch names.
+/// The maximum number of meters, lists or orders that the summary of a batch names.
 const MAX_NAMED: usize = 3;
 
 /// Turns epochs into local times.
@@ -42,6 +42,8 @@ pub(crate) struct Wording<'a> {
     pub(crate) ledger: &'a Ledger,
     /// Whether the line stands below a heading with the entry's date.
     pub(crate) has_heading: bool,
+    /// The figures of an order are shown only if its gate is no later than this, in Unix milliseconds.
+    pub(crate) unsealed_until: u64,
 }
 
 impl Wording<'_> {
@@ -97,18 +99,74 @@ impl Wording<'_> {
             Action::Correct { asset, epoch } => {
                 format!("Seal {} again for {}.", self.start(epoch.get()), name(asset))
             }
+            Action::OpenMarket { market, terms } => opening(market, terms),
+            Action::SetOrders { lists } => self.order_lists(lists),
             other => summary(other),
         }
     }
 
-    pub(crate) fn clearing(&self, Cleared { clearing, .. }: &Cleared) -> String {
-        let price = clearing.price.map(|price| format!(" at {}", cents(price)));
+    fn order_lists(&self, lists: &[OrderList]) -> String {
+        // An order for several epochs has the same figures in all, so one open book seals the whole action.
+        let is_sealed = lists.iter().any(|list| self.gate_ms(list) > self.unsealed_until);
+        let continues = |list: &OrderList, next: &OrderList| {
+            (&list.market, &list.asset, list.epoch.get() + 1) == (&next.market, &next.asset, next.epoch.get())
+                && (is_sealed || list.orders == next.orders)
+        };
+
+        let mut sentences = Vec::new();
+        let mut worded = 0;
+        for run in lists.chunk_by(continues).take(MAX_NAMED) {
+            sentences.push(self.order_run(&run[0], run.len() as u64, is_sealed));
+            worded += run.len();
+        }
+        if worded < lists.len() {
+            sentences.push(format!(
+                "Set {} of orders.",
+                counted(lists.len() - worded, "more list")
+            ));
+        }
+        sentences.join(" ")
+    }
+
+    /// Words a list that is repeated for this many consecutive epochs.
+    fn order_run(&self, list: &OrderList, epochs: u64, is_sealed: bool) -> String {
+        let first = list.epoch.get();
+        let when = match epochs {
+            1 => format!("for {}", self.start(first)),
+            _ => format!("from {} until {}", self.start(first), self.start(first + epochs)),
+        };
+        let subject = format!(
+            "the orders of {} in {} {when}",
+            name(&list.asset),
+            name(&list.market)
+        );
+
+        if is_sealed {
+            return format!("Set {subject}; they are sealed.");
+        }
+        if list.orders.is_empty() {
+            return format!("Cancel {subject}.");
+        }
         format!(
-            "The market {} cleared {}: {}{}.",
+            "Set {subject}: {}.",
+            abridged_list(list.orders.iter().map(order), MAX_NAMED)
+        )
+    }
+
+    /// A refused list may have no gate. It would still give away what its author is about to order.
+    fn gate_ms(&self, list: &OrderList) -> u64 {
+        match self.ledger.gate_at(&list.market, list.epoch) {
+            Some(gate) => gate.get(),
+            None => list.epoch.get().saturating_mul(self.calendar.epoch_ms),
+        }
+    }
+
+    pub(crate) fn clearing(&self, Cleared { clearing, .. }: &Cleared) -> String {
+        format!(
+            "The market {} cleared {}: {}.",
             name(&clearing.market),
             self.start(clearing.epoch.get()),
-            kwh(clearing.volume),
-            price.unwrap_or_default()
+            trade(clearing.volume, clearing.price, clearing.terms.kind)
         )
     }
 
@@ -274,6 +332,38 @@ impl Wording<'_> {
     }
 }
 
+/// An order, such as `a bid for 1 kWh at up to 20 ct`.
+pub fn order(order: &Order) -> String {
+    let energy = kwh(order.energy);
+    let price = cents(order.price);
+    match order.side {
+        Side::Bid => format!("a bid for {energy} at up to {price}"),
+        Side::Offer => format!("an offer of {energy} at {price} or more"),
+    }
+}
+
+/// What an auction traded, such as `1 kWh at 15 ct`.
+pub fn trade(volume_wh: i64, price: Option<i64>, kind: MarketKind) -> String {
+    let Some(price) = price else {
+        return "no trade".to_owned();
+    };
+    match kind {
+        MarketKind::Uniform => format!("{} at {}", kwh(volume_wh), cents(price)),
+        MarketKind::PayAsBid => format!("{} at a mean bid of {}", kwh(volume_wh), cents(price)),
+    }
+}
+
+fn opening(market: &AssetId, terms: &MarketTerms) -> String {
+    format!(
+        "Open the {} market {} for up to {} per participant and epoch, at {} to {}.",
+        terms.kind,
+        name(market),
+        kwh(terms.max_energy),
+        cents(terms.min_price),
+        cents(terms.max_price)
+    )
+}
+
 fn sealing(effects: &Effects<'_>) -> String {
     let seals = effects.seals();
     if seals.is_empty() {
@@ -370,7 +460,7 @@ impl<'a> Batch<'a> {
 }
 
 /// An id, quoted unless it is one plain word, so that it can't imitate the sentence around it.
-pub(crate) fn name(id: impl Display) -> String {
+pub fn name(id: impl Display) -> String {
     let id = id.to_string();
     if id
         .bytes()

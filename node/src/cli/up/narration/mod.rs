@@ -1,8 +1,9 @@
-//! Prints what a running cluster does: its seals, elections, faults and alarms.
+//! Prints what a running cluster does: its seals, auctions, elections, faults and alarms.
 //!
 //! This file reads the nodes, as `status` and `break` do, and [`ChangeTracker`] decides what to say. The
 //! nodes are polled, so a state that lasts less than [`POLL`] may go unreported.
 
+mod auctions;
 mod blocks;
 mod change_tracker;
 #[cfg(test)]
@@ -23,6 +24,7 @@ use terminal::text;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 
+use self::auctions::Auctions;
 use self::blocks::{Batch, Copies};
 use self::change_tracker::ChangeTracker;
 use crate::cli::fault_wording::Faults;
@@ -40,6 +42,7 @@ pub(super) struct Narrator {
     faults: FaultController,
     imminent: mpsc::Receiver<Imminent>,
     tracker: ChangeTracker,
+    auctions: Auctions,
 }
 
 /// Outside a development cluster, listing blocks takes a known key. A node's own will do, and reads no asset.
@@ -73,10 +76,12 @@ impl Narrator {
             faults: faults.clone(),
             imminent: faults.observe(),
             tracker: ChangeTracker::new(data),
+            auctions: Auctions::default(),
         };
 
         let (statuses, _) = narrator.statuses().await;
         narrator.tracker.begin(&statuses, Instant::now());
+        narrator.auctions.begin(&statuses);
         narrator
     }
 
@@ -105,6 +110,7 @@ impl Narrator {
 
         let (statuses, silent) = self.statuses().await;
         print(self.tracker.nodes(&statuses, &silent, Instant::now()));
+        print(self.auctions.news(&self.client, &self.ids, &statuses).await);
 
         self.compare(&statuses, is_urgent).await;
         if let Some(batch) = self.tracker.next_batch(&statuses, Instant::now(), is_urgent) {
