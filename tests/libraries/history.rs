@@ -29,7 +29,7 @@ fn a_replay_tells_of_a_write_and_a_directory_without_a_disk_is_refused() {
         zone: TimeZone::UTC,
         epoch_ms: genesis.epoch_ms,
     };
-    let mut narrator = Narrator::new(&filter, &calendar, false);
+    let mut narrator = Narrator::new(&filter, &calendar, &genesis, false);
     let mut lines = Vec::new();
     let mut keep = |step: &Step<'_>| -> Result<(), Error> {
         lines.extend(narrator.lines(step));

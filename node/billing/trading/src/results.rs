@@ -65,12 +65,15 @@ pub async fn await_clearing(
     mut list: List,
     timeout: Duration,
 ) -> Result<List, Error> {
+    if list.orders.is_empty() {
+        return Ok(list);
+    }
     if let (BookState::Open, Some(gate_at)) = (list.state, list.gate_at) {
         sleep_until(desk, gate_at, "the gate closes").await?;
     }
 
     let poll = Poll::new(PAUSE, timeout);
-    // Without orders there may be no book, which then never clears.
+    // The orders may be cancelled meanwhile.
     while matches!(list.state, BookState::Open | BookState::Closed) && !list.orders.is_empty() {
         if !poll.again().await {
             let epoch = desk.show(list.epoch);
