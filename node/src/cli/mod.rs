@@ -309,7 +309,7 @@ mod tests {
     #[test]
     fn help_is_short_and_begins_with_the_commands_of_a_trade() {
         let help = help::grouped(Cli::command()).render_long_help().to_string();
-        assert!(help.lines().count() <= 55, "{help}");
+        assert!(help.lines().count() <= 56, "{help}");
         assert!(help.lines().all(|line| line.chars().count() <= 100), "{help}");
 
         let rows = help.lines().filter(|line| line.starts_with("  "));

@@ -63,7 +63,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// the nodes. Ctrl-C or `gridseal down` shuts the nodes down cleanly. A restart keeps the data, and adds to
 /// the demonstration only with --demo, --demo-epochs or --live.
 ///
-/// After the demonstration, it reports seals, elections, faults and alarms on standard error. Each node logs
+/// After the demonstration, it reports seals, auctions, elections, faults and alarms on standard error. Each node logs
 /// to DATA/node-<id>/log, with the filter in GRIDSEAL_LOG or else RUST_LOG; the previous run's log is kept as
 /// log.old.
 #[derive(Debug, Args)]
@@ -112,7 +112,7 @@ pub(super) struct Up {
     /// can't be read or audited.
     #[arg(long)]
     no_log: bool,
-    /// Don't report seals, elections, faults and alarms.
+    /// Don't report seals, auctions, elections, faults and alarms.
     #[arg(long)]
     quiet: bool,
     /// Print the built-in cluster file and exit. To edit it: gridseal up --print-cluster > cluster.toml
@@ -431,7 +431,12 @@ impl Up {
         if self.quiet {
             return None;
         }
-        Some(Narrator::new(cluster, &self.place.data, faults, connector).await)
+        let mut narrator = Narrator::new(cluster, &self.place.data, faults, connector).await;
+        if self.market {
+            // The street reports its own auctions.
+            narrator.skip_market(market::MARKET);
+        }
+        Some(narrator)
     }
 
     /// The end of the first screen. Scripts wait for the Ctrl-C in its last line.

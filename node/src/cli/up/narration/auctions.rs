@@ -25,6 +25,8 @@ const MAX_AUCTIONS: usize = 20;
 pub(super) struct Auctions {
     /// The newest block whose clearings were reported, or are from before the narrator's start.
     reported: u64,
+    /// A market that isn't reported.
+    pub(super) skipped: Option<&'static str>,
 }
 
 fn newest_block(status: &Status) -> u64 {
@@ -65,6 +67,10 @@ impl Auctions {
     async fn read(&self, client: &Client, node: usize, newest: u64) -> Result<Vec<String>, Error> {
         let mut lines = Vec::new();
         for market in client.fetch_local_from(node, &market::List::new()).await? {
+            if self.skipped == Some(&market.id) {
+                continue;
+            }
+
             let request = market::Clearings::new(&market.id).limit(MAX_AUCTIONS);
             let mut clearings = client.fetch_local_from(node, &request).await?;
             clearings.retain(|clearing| self.reported < clearing.block && clearing.block <= newest);

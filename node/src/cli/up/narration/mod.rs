@@ -90,6 +90,11 @@ impl Narrator {
         narrator
     }
 
+    /// Leaves out the auctions of this market.
+    pub(super) fn skip_market(&mut self, id: &'static str) {
+        self.auctions.skipped = Some(id);
+    }
+
     pub(super) async fn run(mut self) -> ! {
         let mut previous = None;
         loop {

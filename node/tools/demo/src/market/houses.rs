@@ -7,7 +7,8 @@ use ledger::market::Side;
 use protocol::request::balancing::SetSettlement;
 use protocol::request::market::{Open, Order, SetOrders};
 
-pub(super) const MARKET: &str = "street";
+/// The id of the street's market.
+pub const MARKET: &str = "street";
 pub(super) const HOUSES: usize = 20;
 /// The gate closes this part of an epoch before delivery.
 pub(super) const GATE: f64 = 0.2;

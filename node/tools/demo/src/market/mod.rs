@@ -23,7 +23,8 @@ use session::sealing::seal_some;
 use terminal::outln;
 use tokio::time::{sleep, timeout};
 
-use self::houses::{GATE, HOUSES, Houses, MARKET, name};
+pub use self::houses::MARKET;
+use self::houses::{GATE, HOUSES, Houses, name};
 
 /// The epoch length, unless the cluster file has one of at most [`LONGEST_EPOCH_MS`].
 const EPOCH_MS: u32 = 5_000;
