@@ -4,8 +4,6 @@ use causes::{Command, Explain, Failure, message};
 use formatting::{cents, kwh, list, shell_word as quoted};
 
 use crate::orders::Violation;
-use crate::results::MAX_SEARCHED;
-use crate::settings::Contradiction;
 
 /// Why work on a market has failed. Epochs and times are in the user's zone.
 #[derive(Debug)]
@@ -60,7 +58,11 @@ pub enum Error {
     },
     NoOrders {
         asset: String,
-        epoch: Option<String>,
+        epoch: String,
+    },
+    NoRecentOrders {
+        asset: String,
+        auctions: usize,
     },
     NotCleared {
         epoch: String,
@@ -75,6 +77,16 @@ pub enum Error {
     NotCertified {
         epoch: String,
     },
+}
+
+/// Settings that contradict each other.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[expect(missing_docs, reason = "the error's explanation says what each means")]
+pub enum Contradiction {
+    Prices { min: i64, max: i64 },
+    ImbalanceBuy { price: i64, max: i64 },
+    ImbalanceSell { price: i64, min: i64 },
+    Gate { gate: f64, horizon: u64 },
 }
 
 impl Explain for Error {
@@ -172,12 +184,11 @@ impl Explain for Error {
                     orders = Command::new("market orders").operands(&[market, asset])
                 ))
             }
-            Error::NoOrders {
-                asset,
-                epoch: Some(epoch),
-            } => Failure::refused(format!("{} has no orders for {epoch}", quoted(asset))),
-            Error::NoOrders { asset, epoch: None } => Failure::refused(format!(
-                "{} has no open orders, and had none in the market's last {MAX_SEARCHED} auctions; --at names an earlier one",
+            Error::NoOrders { asset, epoch } => {
+                Failure::refused(format!("{} has no orders for {epoch}", quoted(asset)))
+            }
+            Error::NoRecentOrders { asset, auctions } => Failure::refused(format!(
+                "{} has no open orders, and had none in the market's last {auctions} auctions; --at names an earlier one",
                 quoted(asset)
             )),
             Error::NotCleared { epoch, gate } => Failure::refused(format!(

@@ -15,4 +15,4 @@ pub mod results;
 pub mod settings;
 
 pub use desk::{Desk, Outcome};
-pub use error::Error;
+pub use error::{Contradiction, Error};

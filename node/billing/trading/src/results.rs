@@ -16,7 +16,7 @@ use crate::orders::{List, upcoming};
 use crate::{Desk, Error, settings};
 
 /// How many of a market's newest auctions are searched for a participant's last one.
-pub(crate) const MAX_SEARCHED: usize = 1_000;
+pub const MAX_SEARCHED: usize = 1_000;
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// The result of an auction for one participant.
@@ -115,7 +115,7 @@ pub async fn read(desk: &Desk<'_>, asset: &str, list: &List) -> Result<Auction, 
     if list.orders.is_empty() {
         return Err(Error::NoOrders {
             asset: asset.to_owned(),
-            epoch: Some(desk.show(epoch)),
+            epoch: desk.show(epoch),
         });
     }
 

@@ -7,6 +7,7 @@ use protocol::request::market;
 use protocol::response::books::market::Terms;
 use protocol::response::books::write::Written;
 
+use crate::error::Contradiction;
 use crate::{Desk, Error, Outcome};
 
 /// The settings that a command names, in the units of the API. The others stay as they are.
@@ -23,16 +24,6 @@ pub struct Settings {
     pub k: Option<f64>,
     pub gate: Option<f64>,
     pub horizon: Option<u64>,
-}
-
-/// Settings that contradict each other.
-#[derive(Clone, Copy, Debug, PartialEq)]
-#[expect(missing_docs, reason = "the error's explanation says what each means")]
-pub enum Contradiction {
-    Prices { min: i64, max: i64 },
-    ImbalanceBuy { price: i64, max: i64 },
-    ImbalanceSell { price: i64, min: i64 },
-    Gate { gate: f64, horizon: u64 },
 }
 
 impl Settings {

@@ -126,9 +126,9 @@ impl AuctionResult {
             None if self.wait || self.at.is_some() => self.next_or_last(desk).await?,
             None => self.last_or_next(desk).await?,
         };
-        let no_orders = Error::NoOrders {
+        let no_orders = Error::NoRecentOrders {
             asset: self.asset.clone(),
-            epoch: None,
+            auctions: results::MAX_SEARCHED,
         };
         Ok(found.ok_or(no_orders)?)
     }
