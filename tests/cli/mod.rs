@@ -26,6 +26,7 @@ mod invoices;
 mod life_cycle;
 mod live;
 mod log;
+mod market;
 mod narration;
 mod options;
 mod ppa;

@@ -23,6 +23,7 @@ mod import;
 mod invoice;
 mod keys;
 mod log;
+mod market;
 mod member;
 mod node;
 mod ppa;
@@ -81,6 +82,7 @@ enum Command {
     Role(role::Command),
     Asset(asset::Command),
     Ppa(ppa::Command),
+    Market(market::Command),
     Book(book::Book),
     Seal(seal::Command),
     Bill(bill::Command),
@@ -227,6 +229,7 @@ fn dispatch(command: Command, connector: Connector) -> LocalBoxFuture<'static, R
         Command::Role(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Asset(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Ppa(command) => async move { command.run(&connector).await }.boxed_local(),
+        Command::Market(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Book(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Seal(command) => async move { command.run(&connector).await }.boxed_local(),
         Command::Bill(command) => async move { command.run(&connector).await }.boxed_local(),
@@ -306,7 +309,7 @@ mod tests {
     #[test]
     fn help_is_short_and_begins_with_the_commands_of_a_trade() {
         let help = help::grouped(Cli::command()).render_long_help().to_string();
-        assert!(help.lines().count() <= 55, "{help}");
+        assert!(help.lines().count() <= 56, "{help}");
         assert!(help.lines().all(|line| line.chars().count() <= 100), "{help}");
 
         let rows = help.lines().filter(|line| line.starts_with("  "));

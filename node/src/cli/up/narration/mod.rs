@@ -1,8 +1,9 @@
-//! Prints what a running cluster does: its seals, elections, faults and alarms.
+//! Prints what a running cluster does: its seals, auctions, elections, faults and alarms.
 //!
 //! This file reads the nodes, as `status` and `break` do, and [`ChangeTracker`] decides what to say. The
 //! nodes are polled, so a state that lasts less than [`POLL`] may go unreported.
 
+mod auctions;
 mod blocks;
 mod change_tracker;
 #[cfg(test)]
@@ -23,6 +24,7 @@ use server::fault_injection::FaultKind;
 use terminal::text;
 use tokio::time::{Instant, timeout};
 
+use self::auctions::Auctions;
 use self::blocks::{Batch, Copies};
 use self::change_tracker::ChangeTracker;
 
@@ -42,6 +44,7 @@ pub(super) struct Narrator {
     faults: FaultController,
     observer: Observer,
     tracker: ChangeTracker,
+    auctions: Auctions,
 }
 
 /// Outside a development cluster, listing blocks takes a known key. A node's own will do, and reads no asset.
@@ -77,11 +80,18 @@ impl Narrator {
             faults: faults.clone(),
             observer: faults.observe(),
             tracker: ChangeTracker::new(data),
+            auctions: Auctions::default(),
         };
 
         let (statuses, _) = narrator.statuses().await;
         narrator.tracker.begin(&statuses, Instant::now());
+        narrator.auctions.begin(&statuses);
         narrator
+    }
+
+    /// Leaves out the auctions of this market.
+    pub(super) fn skip_market(&mut self, id: &'static str) {
+        self.auctions.skipped = Some(id);
     }
 
     pub(super) async fn run(mut self) -> ! {
@@ -108,6 +118,7 @@ impl Narrator {
         silent.extend(paused);
         print(self.tracker.membership(&statuses));
         print(self.tracker.nodes(&statuses, &silent, Instant::now()));
+        print(self.auctions.news(&self.client, &self.ids, &statuses).await);
 
         self.compare(&statuses, is_urgent).await;
         if let Some(batch) = self.tracker.next_batch(&statuses, Instant::now(), is_urgent) {
