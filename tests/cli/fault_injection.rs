@@ -110,10 +110,7 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
     let faults = Request::get(&place.api(1), "/api/break").outcome().ok();
     assert_eq!(faults.get("stopping"), None, "all stopped nodes have exited");
     let Output { code, stderr, .. } = breaks(&place, &["stop", "1"]);
-    assert!(
-        code == 1 && stderr.says(phrase!("must keep running")),
-        "{stderr}"
-    );
+    assert!(code == 1 && stderr.says(phrase!("must keep running")), "{stderr}");
     assert!(broken(&["mend"]).says_first(phrase!("No faults are injected")));
 
     broken(&["wrong", "2"]);

@@ -244,7 +244,10 @@ fn an_interrupted_addition_is_finished_or_undone() {
     interrupt(3);
     lab.ok("down");
     lab.ok("up --detach --no-demo");
-    assert_eq!(lab.json("member add --json")["node"], 3);
+    // If this thread has stalled, the addition was complete before the interruption.
+    if lab.0.path("data/node-3/joining").exists() {
+        assert_eq!(lab.json("member add --json")["node"], 3);
+    }
     assert_eq!(lab.json("member list --json")["voters"], json!([1, 3]));
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use causes::{Failure};
+use causes::Failure;
 use clap::{Args, Subcommand};
 use gridseal_client::{ApiRequest, Connector};
 use ledger::{AssetId, Role};

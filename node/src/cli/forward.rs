@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use causes::Failure;
 use admin::plain_text;
+use causes::Failure;
 use clap::Args;
 use config::Exposure;
 use forward::Config;

@@ -31,7 +31,10 @@ const GROUPS: [(&str, &[(&str, &str)]); 3] = [
     (
         "More commands to trade and bill",
         &[
-            ("market", "Open a market, bid and offer in its auctions, and show the results"),
+            (
+                "market",
+                "Open a market, bid and offer in its auctions, and show the results",
+            ),
             ("import", "Book the values of meter files"),
             ("forward", "Book the readings of live meters, from MQTT"),
             (

@@ -49,7 +49,7 @@ use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
 use gridseal_client::Connector;
 
-use self::printed_commands::{Printed as _};
+use self::printed_commands::Printed as _;
 
 /// Settles off-grid electricity trades (PPAs) on a replicated ledger, with bills that verify offline.
 #[derive(Debug, Parser)]

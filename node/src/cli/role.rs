@@ -5,9 +5,9 @@ use std::io::Read as _;
 use std::path::Path;
 use std::time::Duration;
 
-use causes::{Accepted, Cause as _, Failure};
 use admin::cluster_file;
 use admin::grants::{self, KeptGrant, Revocation};
+use causes::{Accepted, Cause as _, Failure};
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use config::identity::{self, key_x};

@@ -14,7 +14,7 @@ use terminal::{outln, text};
 
 use super::support::admin_options::AdminOptions;
 use super::support::client;
-use crate::cli::printed_commands::{Printed as _};
+use crate::cli::printed_commands::Printed as _;
 
 /// How long the change may take.
 const TIMEOUT: Duration = Duration::from_secs(60);

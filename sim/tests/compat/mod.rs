@@ -159,7 +159,8 @@ fn results_keep_their_documented_fields() {
             let mut command = simulator(dir.path());
             let output = command.arg(first).arg(scenario).args(rest).output();
             let Output { stdout, stderr, .. } = output.expect("the simulator runs");
-            result = serde_json::from_slice(&stdout).unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&stderr)));
+            result = serde_json::from_slice(&stdout)
+                .unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&stderr)));
         }
     }
 }

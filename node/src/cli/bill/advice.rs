@@ -14,7 +14,7 @@ use session::{certificate, held, seal_right};
 use terminal::text;
 
 use super::{swapped_parties, wrong_direction};
-use crate::cli::printed_commands::{Printed as _};
+use crate::cli::printed_commands::Printed as _;
 
 const SEND_VALUES: &str = "The market's fills also wait for meter values, so send those. For a meter that is gone, send 0, or repeat its last register reading with a later time";
 

@@ -9,8 +9,8 @@ mod wrong_direction;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use causes::{Accepted, Cause as _, Failure, Report};
 use books::bills::{self, NewBill, SaveOptions, Sent, SentError};
+use causes::{Accepted, Cause as _, Failure, Report};
 use clap::Args;
 use gridseal_client::Connector;
 use jiff::tz::TimeZone;

@@ -12,8 +12,8 @@ use terminal::text;
 
 use super::wording::Wording;
 use super::{advice, invalid, request_for};
+use crate::cli::printed_commands::Printed as _;
 use crate::cli::support::bill_commands::NONE;
-use crate::cli::printed_commands::{Printed as _};
 
 /// Where the sent bills are, given `--since` and `--out`.
 pub(super) fn source(since: Option<&Path>, out: Option<&Path>) -> Result<Option<Source>, Failure> {

@@ -24,7 +24,7 @@ use session::Session;
 use session::epoch_clock::EpochClock;
 use session::wait_notice::noting_missing_leader;
 use session::{idempotency, seal_right, sealing};
-use terminal::{outln};
+use terminal::outln;
 use upload::lookup::{Lookup, new_meters};
 
 use super::printed_commands::{Printed as _, printable_failure, quoted};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::parameters::units;
-use causes::{Command};
+use causes::Command;
 use protocol::input::suggest::nearest;
 use protocol::request;
 use protocol::spec::Param;

@@ -11,10 +11,10 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use causes::{Accepted, Cause as _, Failure};
 use admin::grants::{KeptGrant, Revocation};
 use admin::reachability::check_listening;
 use admin::signing::BACKUP_WARNING;
+use causes::{Accepted, Cause as _, Failure};
 use clap::Args;
 use gridseal_client::{ApiRequest, Connector};
 use hyper::body::Bytes;
@@ -34,9 +34,9 @@ use terminal::{output, text};
 
 use self::parameters::{local_times, numbers, units};
 use super::support::client::{Credentials, addresses, print};
-use crate::cli::support::client::keyless;
 use crate::cli::printed_causes;
 use crate::cli::printed_commands::{Printed as _, printed};
+use crate::cli::support::client::keyless;
 
 /// The default number of seconds to keep retrying.
 const DEFAULT_TIMEOUT_S: u64 = 20;

@@ -15,8 +15,8 @@ use session::Session;
 
 use super::{JSON, notes};
 use crate::cli::exit_code;
+use crate::cli::printed_commands::Printed as _;
 use crate::cli::support::client::print;
-use crate::cli::printed_commands::{Printed as _};
 
 #[derive(Deserialize)]
 struct Header {

@@ -24,9 +24,9 @@ use upload::sources::Sources;
 use upload::survey::Survey;
 
 use super::target::Target;
+use crate::cli::printed_commands::Printed as _;
 use crate::cli::support::client;
 use crate::cli::support::import_options::{Settings, outcome};
-use crate::cli::printed_commands::{Printed as _};
 
 /// Book the grid operator's meter files, and wait until the values are certified.
 ///

@@ -11,7 +11,7 @@ use causes::Failure;
 use clap::{Args, Subcommand};
 use gridseal_client::Connector;
 
-use crate::cli::printed_commands::{printable_failure};
+use crate::cli::printed_commands::printable_failure;
 
 /// Operate the community of a study's file: enter it in a cluster, import its meter values, and bill it.
 #[derive(Debug, Args)]

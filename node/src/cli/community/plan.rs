@@ -15,7 +15,7 @@ use terminal::text::{self, say};
 
 use super::differences;
 use super::target::Target;
-use crate::cli::printed_commands::{Printed as _};
+use crate::cli::printed_commands::Printed as _;
 
 /// Show what `apply` would change in the cluster, who must sign, and which directions a final run lacks. It
 /// changes nothing.

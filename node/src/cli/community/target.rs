@@ -11,8 +11,8 @@ use ledger::Role;
 use protocol::request::cluster;
 use session::{Session, rules, totals};
 
+use crate::cli::printed_commands::Printed as _;
 use crate::cli::support::client::Connection;
-use crate::cli::printed_commands::{Printed as _};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 

@@ -7,8 +7,8 @@ mod wording;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use causes::{Accepted, Cause as _, Failure, Report, at};
 use books::invoices::{self, Cause, Prepared, Request};
+use causes::{Accepted, Cause as _, Failure, Report, at};
 use clap::Args;
 use jiff::civil::Date;
 use serde_json::json;

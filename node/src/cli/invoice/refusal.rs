@@ -4,11 +4,11 @@ use std::path::Path;
 
 use books::files;
 use books::invoices::{Conflict, Error, Outdated, Reason};
-use causes::{Failure};
+use causes::Failure;
 use formatting::list;
 use proofs::bill::ppa_invoice::when;
 
-use crate::cli::printed_commands::{complete};
+use crate::cli::printed_commands::complete;
 
 /// Under another name, the proof would stay in the folder and count as sent.
 const AGAIN: &str = "again with --wait, the same --out and --force";

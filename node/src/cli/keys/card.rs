@@ -16,7 +16,7 @@ use ledger::state::rules_version::NEWEST;
 use server::base::seams::{Clock as _, SystemClock};
 use terminal::{errln, outln};
 
-use crate::cli::printed_commands::{Printed as _};
+use crate::cli::printed_commands::Printed as _;
 
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("address").required(true).args(["host", "dial_out", "api"]))]

@@ -16,7 +16,7 @@ use proofs::table;
 use terminal::{errln, outln};
 
 use crate::cli::ClusterPaths;
-use crate::cli::printed_commands::{printed};
+use crate::cli::printed_commands::printed;
 
 /// The default length of an epoch.
 const EPOCH_SECONDS: u64 = 900;

@@ -11,7 +11,7 @@ use admin::fixed_settings::Founding;
 use admin::{cards, cluster_file, fixed_settings, member_files, plain_text, reachability};
 use books::InputLimit;
 use books::verify::seals;
-use causes::{Failure};
+use causes::Failure;
 use clap::{Args, Subcommand};
 use config::Tls;
 use config::identity::{self, key_x, os_entropy};
@@ -29,8 +29,8 @@ use super::ClusterPaths;
 use super::support::first_rules::FirstRules;
 use super::support::founding_zone::FoundingZone;
 use super::support::{client, cluster_paths};
-use crate::cli::support::client::keyless;
 use crate::cli::printed_commands::{Printed as _, printed};
+use crate::cli::support::client::keyless;
 
 /// How long the nodes may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(20);

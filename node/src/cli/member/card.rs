@@ -22,10 +22,10 @@ use session::Session;
 use session::leader;
 use terminal::{errln, outln};
 
+use crate::cli::printed_commands::{Printed as _, printed};
 use crate::cli::support::admin_options::AdminOptions;
 use crate::cli::support::client;
 use crate::cli::support::client::keyless;
-use crate::cli::printed_commands::{Printed as _, printed};
 
 /// How long to wait for a leader if the card can be accepted without one. It allows for an election.
 const KNOWN_CARD_TIMEOUT: Duration = Duration::from_secs(15);

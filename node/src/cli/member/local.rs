@@ -185,7 +185,7 @@ impl<'a> LocalCluster<'a> {
         let rest = if is_own {
             ", and has stopped"
         } else if is_member {
-            "; stop it"
+            "; stop it, and delete it from the cluster files"
         } else {
             ""
         };

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use admin::cluster_file::{Found, openness};
 use admin::{cards, local_nodes, ownership};
-use causes::{Failure};
+use causes::Failure;
 use clap::Args;
 use config::identity::{
     Identity, gateway_key_path, has_permit, host_certificate, load_lineage, load_time_zone, node_dir,

@@ -18,7 +18,7 @@ use causes::Failure;
 use clap::{Args, Subcommand};
 use gridseal_client::Connector;
 
-use crate::cli::printed_commands::{printable_failure};
+use crate::cli::printed_commands::printable_failure;
 
 /// Add, change, end, order and list PPAs: the contracts under which a seller delivers energy to a buyer.
 ///

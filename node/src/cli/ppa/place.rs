@@ -1,6 +1,6 @@
 //! Tells which PPAs are served before a new one or share a pool with it, and how to change that.
 
-use causes::{Command};
+use causes::Command;
 use ppa::editor::Editor;
 use ppa::merit_order::{later_orders, ranked, split_pool};
 use ppa::pool::{self, Admission, Sharing};

@@ -10,7 +10,7 @@ use protocol::response::books::contract::ContractFields;
 use session::seal_right;
 use terminal::text::say;
 
-use crate::cli::printed_commands::{Printed as _};
+use crate::cli::printed_commands::Printed as _;
 
 /// Advises on a PPA whose terms have changed in these epochs. Returns whether that may change a bill.
 pub(super) async fn advise(editor: &Editor<'_>, ppa: &ContractFields, changed: Range<u64>) -> bool {

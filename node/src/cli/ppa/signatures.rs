@@ -12,7 +12,7 @@ use protocol::response::books::write::Pending;
 use session::Response;
 use terminal::text::say;
 
-use crate::cli::printed_commands::{Printed as _};
+use crate::cli::printed_commands::Printed as _;
 
 /// [`conflicts::resolve`]. `harm` is another reason for which the request needs `--force`.
 pub(super) async fn resolve(

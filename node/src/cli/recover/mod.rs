@@ -11,7 +11,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use causes::{Accepted, Cause as _, Command, Failure, Message, Report, at};
 use admin::recovery::kept::Kept;
 use admin::recovery::losses::LostActions;
 use admin::recovery::members::{self, KeyOrigin, PlannedVoter};
@@ -21,6 +20,7 @@ use admin::recovery::revived::RevivedKeys;
 use admin::recovery::swap::{self, Swap};
 use admin::recovery::{self, Options, cluster_check, plan};
 use admin::{cluster_file, disk_source, local_nodes, member_files};
+use causes::{Accepted, Cause as _, Command, Failure, Message, Report, at};
 use clap::Args;
 use config::Cluster;
 use config::identity::{self, os_entropy};
@@ -33,11 +33,11 @@ use server::cluster::recovery::Source;
 use terminal::{errln, outln, text};
 
 use self::survey::Survey;
-use super::support::confirmation;
 use super::ClusterPaths;
 use super::support::cluster_paths::{self, check_finished};
-use crate::cli::printed_commands::{Printed as _, printed, reporter};
+use super::support::confirmation;
 use crate::cli::printed_causes;
+use crate::cli::printed_commands::{Printed as _, printed, reporter};
 
 /// Start a new generation of the cluster from a backup, or from a surviving node after a majority was lost.
 ///

@@ -1,9 +1,9 @@
 //! `gridseal approve`: signs a pending action or confirms a proposed contract, after checking it against its
 //! digest.
 
-use causes::{Accepted, Cause as _, Failure};
 use admin::grants::{KeptGrant, Revocation};
 use admin::signing::BACKUP_WARNING;
+use causes::{Accepted, Cause as _, Failure};
 use clap::Args;
 use gridseal_client::Connector;
 use ledger::{Action, Digest, Role};
@@ -12,7 +12,7 @@ use protocol::response::books::write::{Pending, Written};
 use server::api::{details, summary, summary_epochs};
 use session::Session;
 use session::pending;
-use terminal::{text};
+use terminal::text;
 
 use super::context::Calendar;
 use super::shown::Proposal;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use causes::{Failure};
+use causes::Failure;
 use formatting::thousands;
 use proofs::epoch_text;
 use protocol::request;
@@ -14,7 +14,7 @@ use protocol::response::node::pending::{PendingValues, WaitingAction};
 use server::api::quoted_id;
 use session::Session;
 
-use crate::cli::printed_commands::{complete};
+use crate::cli::printed_commands::complete;
 
 /// Turns a cluster's epochs into dates.
 #[derive(Clone, Copy)]

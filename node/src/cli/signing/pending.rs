@@ -15,8 +15,8 @@ use terminal::text;
 use super::context::Calendar;
 use super::shown::Proposal;
 use super::{Connection, explain, say};
-use crate::cli::support::client;
 use crate::cli::printed_commands::{Printed as _, printable_failure};
+use crate::cli::support::client;
 
 /// The maximum number of items of each kind that are listed.
 const LISTED: usize = 1000;

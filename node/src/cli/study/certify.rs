@@ -26,8 +26,8 @@ use session::rules;
 use study::{Certification, Study};
 use terminal::outln;
 
+use crate::cli::printed_commands::Printed as _;
 use crate::cli::support::{client, meter_client};
-use crate::cli::printed_commands::{Printed as _};
 
 /// The first rules version that supports totals and shared contracts.
 const RULES: u32 = 2;

@@ -16,8 +16,8 @@ use terminal::{outln, text};
 use tokio::time::Instant;
 
 use super::support;
-use crate::cli::printed_commands::{Printed as _, printable_failure, reporter};
 use crate::cli::printed_causes;
+use crate::cli::printed_commands::{Printed as _, printable_failure, reporter};
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
 ///

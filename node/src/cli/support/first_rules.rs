@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use admin::fixed_settings;
-use causes::{Failure};
+use causes::Failure;
 use clap::Args;
 use config::Cluster;
 use config::identity::{self, IdentityError};

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use causes::{Cause as _, Command, Failure, Remedy, Report, message};
 use admin::founding::NewCluster;
+use causes::{Cause as _, Command, Failure, Remedy, Report, message};
 use clap::Args;
 use config::Cluster;
 use ledger::{Genesis, NodeId};

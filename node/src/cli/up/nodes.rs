@@ -162,7 +162,11 @@ impl Nodes<'_> {
     }
 
     async fn stop(&mut self, id: NodeId) -> Result<(), Failure> {
-        if let Some(node) = self.cluster()?.node(id) {
+        // A node that was added by hand is removed by hand from the user's file, which must then stay in use.
+        let has_copy = self.file == Some(copy::path(self.data));
+        if let Some(node) = self.cluster()?.node(id)
+            && (has_copy || self.faults.roster().ids.contains(&id))
+        {
             copy::mark_removed(self.data, node)?;
             self.edit_copy(|draft| draft.remove_node(id))?;
         }

@@ -125,13 +125,22 @@ pub(super) fn warn_of_unused_options(original: &Path, data: &Path) {
         let tls = Tls::read(path).ok()?;
         Some((cluster, tls.peers, tls.ca.map(|ca| ca.canonicalize().ok())))
     };
-    if original.exists() && options(original) != options(&copy) {
+    if original.exists() && (options(original) != options(&copy) || lists_added_node(original, data)) {
         errln!(
             "warning: {} has other options, but isn't used: this cluster runs on its own copy. Make your changes in {}.",
             original.display(),
             copy.display()
         );
     }
+}
+
+/// Whether the user's file has a node that was added to it by hand, and that the copy has never had.
+fn lists_added_node(original: &Path, data: &Path) -> bool {
+    let (Ok(original), Ok(copy)) = (Cluster::read(original), Cluster::read(&copy::path(data))) else {
+        return false;
+    };
+    let mut added = original.nodes.iter().filter(|node| !node.genesis);
+    added.any(|node| copy.node(node.id).is_none() && !copy::was_removed(data, node))
 }
 
 fn reshaped(

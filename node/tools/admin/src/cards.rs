@@ -23,7 +23,10 @@ pub fn read(path: &Path) -> Result<SignedCard, Error> {
     let mut text = String::new();
     let read = fs::File::open(path).and_then(|file| file.take(MAX_BYTES).read_to_string(&mut text));
     read.map_err(at(path))?;
-    Card::parse(&text).map_err(|why| Error::InvalidCard { path: path.to_owned(), why })
+    Card::parse(&text).map_err(|why| Error::InvalidCard {
+        path: path.to_owned(),
+        why,
+    })
 }
 
 /// Whether the card has a certificate that is no longer valid.

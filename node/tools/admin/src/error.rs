@@ -161,7 +161,9 @@ impl Explain for Error {
             Error::File { path, source } => causes::at(path)(source),
             Error::Entropy(error) => Failure::broken(error.to_string()),
 
-            Error::InvalidCard { path, why } => Failure::usage(message!("{}: {why}", path.display(); why = why)),
+            Error::InvalidCard { path, why } => {
+                Failure::usage(message!("{}: {why}", path.display(); why = why))
+            }
             Error::UnreadableCertificate { why } => Failure::usage(why),
             Error::NoCertificateMade { node, why } => Failure::usage(format!("node {node}: {why}")),
             Error::ReplacedCertificate { data, newest_card } => causes::at(data)(format!(

@@ -148,9 +148,7 @@ mod tests {
         );
         let mut other = chain.clone();
         other[1] = block(9, 0xdd, 2);
-        let failure = equal(&client, &[chain, other])
-            .expect_err("they differ")
-            .message;
+        let failure = equal(&client, &[chain, other]).expect_err("they differ").message;
         assert!(
             failure.says(phrase!("a:1 and b:2")) && failure.contains("dddd"),
             "{failure}"

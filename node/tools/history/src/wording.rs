@@ -48,7 +48,14 @@ pub(crate) struct Wording<'a> {
 
 impl Wording<'_> {
     pub(crate) fn action(&self, effects: &Effects<'_>) -> String {
-        let request = self.request(effects.action, effects.added_value());
+        // An order that has missed its gate is sent again for the next epoch, so its figures may still be secret.
+        let is_secret = effects.result.outcome.refusal().is_some() && self.unsealed_until != u64::MAX;
+        let wording = Wording {
+            unsealed_until: if is_secret { 0 } else { self.unsealed_until },
+            ..*self
+        };
+
+        let request = wording.request(effects.action, effects.added_value());
         match self.result(effects) {
             Some(result) => format!("{request} {result}"),
             None => request,

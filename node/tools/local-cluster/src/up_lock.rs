@@ -6,6 +6,7 @@
 
 use std::fs::{File, TryLockError};
 use std::io;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -54,11 +55,12 @@ impl UpLock {
     /// Locks the directory for a command that [`stop`] must not take for an `up`.
     pub async fn take_unnamed(data: &Path) -> Result<UpLock, Failure> {
         let path = path(data);
-        let file = open_file(data, OFlags::WRONLY | OFlags::CREATE).map_err(at(&path))?;
-
         let poll = Poll::new(PAUSE, PROBE);
         loop {
+            let file = open_file(data, OFlags::WRONLY | OFlags::CREATE).map_err(at(&path))?;
             match file.try_lock() {
+                // A deletion unlinks the file while it holds the lock, and nobody would find a lock on that one.
+                Ok(()) if file.metadata().map_err(at(&path))?.nlink() == 0 => {}
                 Ok(()) => return Ok(UpLock(file)),
                 Err(TryLockError::Error(error)) => return Err(at(&path)(error)),
                 Err(TryLockError::WouldBlock) => {}
@@ -76,7 +78,7 @@ impl UpLock {
 }
 
 /// Whether a process holds this file's lock.
-pub(crate) fn is_locked(file: &File) -> io::Result<bool> {
+fn is_locked(file: &File) -> io::Result<bool> {
     match file.try_lock_shared() {
         Ok(()) => file.unlock().map(|()| false),
         Err(TryLockError::WouldBlock) => Ok(true),

@@ -25,9 +25,9 @@ use session::Session;
 use terminal::{outln, text};
 
 use super::target::Target;
-use crate::cli::support::{self, client};
 use crate::cli::printed_causes;
 use crate::cli::printed_commands::{Printed as _, complete};
+use crate::cli::support::{self, client};
 
 /// The most meters that a message lists.
 const LISTED: usize = 50;

@@ -15,8 +15,8 @@ use server::base::seams::{Clock as _, SystemClock};
 use terminal::outln;
 
 use crate::cli::ClusterPaths;
+use crate::cli::printed_commands::printed;
 use crate::cli::support::cluster_paths;
-use crate::cli::printed_commands::{printed};
 
 #[derive(Debug, Args)]
 pub(super) struct Certificates {

@@ -4,12 +4,12 @@ use std::path::Path;
 
 use admin::certificates::{Certified, Plan};
 use admin::member_files::https_api;
-use causes::{Failure};
+use causes::Failure;
 use config::identity::host_certificate::host_of;
 use ledger::Timestamp;
 use proofs::table;
 
-use crate::cli::printed_commands::{printed};
+use crate::cli::printed_commands::printed;
 
 const RELOAD: &str = "Copy in the order of the table, so that no client meets a certificate that it doesn't know. A running node switches \
     to its new certificate by itself.";

@@ -6,7 +6,7 @@
 mod own_files;
 
 use std::ffi::OsStr;
-use std::fs::{self, File};
+use std::fs::{self, File, TryLockError};
 use std::io;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::ffi::OsStrExt as _;
@@ -45,20 +45,37 @@ pub fn has_cluster(data: &Path) -> bool {
 
 /// The nodes that hold their disks in this data directory, after the time that exiting ones need.
 pub async fn lasting_nodes(data: &Path) -> Result<Vec<NodeId>, Failure> {
+    Ok(lock_disks(data).await?.in_use)
+}
+
+/// The disks of a data directory's nodes.
+#[derive(Default)]
+struct Disks {
+    /// The locks of those that are free. No node can start while they are held.
+    locks: Vec<File>,
+    in_use: Vec<NodeId>,
+}
+
+async fn lock_disks(data: &Path) -> Result<Disks, Failure> {
     let poll = Poll::new(PAUSE, EXITING);
     loop {
-        let mut running = Vec::new();
+        let mut disks = Disks::default();
         for node in node_ids(data) {
-            let lock = identity::node_dir(data, node).join("disk/lock");
-            if lock.is_file() {
-                let is_locked = File::open(&lock).and_then(|file| up_lock::is_locked(&file));
-                if is_locked.map_err(at(&lock))? {
-                    running.push(node);
-                }
+            let path = identity::node_dir(data, node).join("disk/lock");
+            if !path.is_file() {
+                continue;
+            }
+
+            let lock = File::open(&path).map_err(at(&path))?;
+            match lock.try_lock_shared() {
+                Ok(()) => disks.locks.push(lock),
+                Err(TryLockError::WouldBlock) => disks.in_use.push(node),
+                Err(TryLockError::Error(error)) => return Err(at(&path)(error)),
             }
         }
-        if running.is_empty() || !poll.again().await {
-            return Ok(running);
+
+        if disks.in_use.is_empty() || !poll.again().await {
+            return Ok(disks);
         }
     }
 }
@@ -130,7 +147,8 @@ impl Deletion {
     /// Deletes the cluster's files, unless an `up` or a node uses them. Returns what is kept.
     pub async fn run(self) -> Result<Vec<PathBuf>, Failure> {
         let _lock = UpLock::take_unnamed(&self.data).await?;
-        if let Some(node) = lasting_nodes(&self.data).await?.first() {
+        let disks = lock_disks(&self.data).await?;
+        if let Some(node) = disks.in_use.first() {
             return Err(Failure::refused(format!(
                 "node {node} still uses {}; stop it first. Nothing was deleted",
                 self.data.display()
