@@ -86,6 +86,11 @@ fn gate_parties_trade_with_their_own_keys_and_their_orders_stay_sealed() {
         shown.says(phrase!("factory/plant, 1 that your key may not read")),
         "{shown}"
     );
+
+    // An order that misses its gate is sent again for the next epoch, so it stays secret too.
+    let late = r#"call market.setOrders marketId=grid/m assetId=coop/roof epoch=1 revision=1 orders:=[{"side":"offer","energy":1000,"price":110000}]"#;
+    assert_refused(coop, late, "gate_closed");
+
     grid.ok(&["backup", "backup"]);
     let from_backup = grid.ok(&["log", "-n", "999", "--from", "backup"]);
     assert!(from_backup.says(phrase!("they are sealed")), "{from_backup}");
