@@ -364,7 +364,7 @@ fn describe_event(event: Event) -> (&'static str, &'static str) {
         ),
         Event::Jumped => (
             "jumped",
-            "implies more power than the meter's `max_kw`, or makes up for a fall; the jump is not counted",
+            "implies more power than the meter's `max_kw`, or makes up for a fall; the jump is not counted, and its epoch gets no total",
         ),
         Event::RanAhead => (
             "ran_ahead",

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::definition::Definition;
 use crate::steps::{Spread, Spreading};
-use crate::totals::{Total, by_epoch, longest_interval_ms};
+use crate::totals::{Totals, longest_interval_ms};
 
 /// The order of readings doesn't matter while none is more than this much older than the newest.
 pub(crate) const WINDOW_MS: i64 = 30 * 60_000;
@@ -72,7 +72,7 @@ impl Sample {
 /// What the readings say about the open epochs.
 #[derive(Debug)]
 pub(crate) struct Open {
-    pub(crate) totals: Vec<(i64, Total)>,
+    pub(crate) totals: Totals,
     /// The first epoch that the next readings will probably change.
     pub(crate) unfinished: i64,
 }
@@ -155,13 +155,8 @@ impl Readings {
     }
 
     /// Takes a reading. Returns the totals of the epochs that this closes.
-    pub(crate) fn add(
-        &mut self,
-        sample: Sample,
-        definition: &Definition,
-        epoch_ms: i64,
-    ) -> Vec<(i64, Total)> {
-        let mut closed = Vec::new();
+    pub(crate) fn add(&mut self, sample: Sample, definition: &Definition, epoch_ms: i64) -> Totals {
+        let mut closed = Totals::default();
         if sample.time_ms < self.not_before_ms.max(self.first_open * epoch_ms) {
             self.report(sample.with(Event::Misplaced));
             return closed;
@@ -184,7 +179,7 @@ impl Readings {
             let newest_ms = self.history.newest_ms().unwrap_or(0);
             if self.tidied.1 >= TIDY_READINGS || newest_ms - self.tidied.0 >= TIDY_MS {
                 self.tidied = (newest_ms, 0);
-                closed.extend(self.tidy(definition, epoch_ms));
+                closed.append(self.tidy(definition, epoch_ms));
             }
         }
         closed
@@ -198,7 +193,7 @@ impl Readings {
     }
 
     /// Thins the history and settles its old readings. Returns the totals of the epochs that this closes.
-    fn tidy(&mut self, definition: &Definition, epoch_ms: i64) -> Vec<(i64, Total)> {
+    fn tidy(&mut self, definition: &Definition, epoch_ms: i64) -> Totals {
         let explanation = self.history.explain();
         let spread = self.spread(explanation, definition, epoch_ms);
         let raw: Vec<i64> = self
@@ -217,11 +212,10 @@ impl Readings {
         let settled_ms = self.history.settled_ms();
         settled.truncate(settled.partition_point(|reading| Some(reading.time_ms) <= settled_ms));
         let [_, .., last] = settled[..] else {
-            return Vec::new();
+            return Totals::default();
         };
         let closed = self.first_open..self.first_open.max(last.time_ms / epoch_ms);
-        let mut totals = by_epoch(&settled, epoch_ms, definition.is_fed_in);
-        totals.retain(|(epoch, _)| closed.contains(epoch));
+        let totals = Totals::of(&settled, closed.clone(), epoch_ms, definition.is_fed_in);
         self.first_open = closed.end;
         let before = settled.partition_point(|reading| reading.time_ms <= closed.end * epoch_ms);
         self.settled = settled.split_off(before.saturating_sub(1));
@@ -273,10 +267,9 @@ impl Readings {
             let awaited_ms = spread.awaits_step_ms;
             let awaited_ms =
                 awaited_ms.filter(|since_ms| newest_ms - since_ms <= longest_interval_ms(epoch_ms));
-            let mut totals = by_epoch(&spread.readings, epoch_ms, definition.is_fed_in);
-            totals.retain(|(epoch, _)| *epoch >= self.first_open);
+            let epochs = self.first_open..i64::MAX;
             Open {
-                totals,
+                totals: Totals::of(&spread.readings, epochs, epoch_ms, definition.is_fed_in),
                 unfinished: awaited_ms.unwrap_or(newest_ms) / epoch_ms,
             }
         });

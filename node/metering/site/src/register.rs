@@ -10,7 +10,7 @@ use crate::delivery::Delivery;
 use crate::gaps::Shifts;
 use crate::kept::Kept;
 use crate::readings::{Irregularity, Readings, Sample};
-use crate::totals::{Total, longest_interval_ms};
+use crate::totals::{Total, Totals, longest_interval_ms};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Register {
@@ -112,7 +112,7 @@ impl Register {
         let totals = self.readings.add(sample, &self.definition, epoch_ms);
         let end = self.readings.first_open();
         if end > first_open {
-            for (epoch, total) in self.with_retracted(totals, first_open..end) {
+            for (epoch, total) in self.sendable(totals, first_open..end) {
                 self.closed.insert(epoch, total);
                 self.forget_if_delivered(epoch);
             }
@@ -124,8 +124,12 @@ impl Register {
         }
     }
 
-    /// Adds the totals that were sent and have lost their readings.
-    fn with_retracted(&self, mut totals: Vec<(i64, Total)>, epochs: Range<i64>) -> Vec<(i64, Total)> {
+    /// Leaves out the incomplete totals, and adds those that were sent and have lost their readings. The
+    /// ledger can't delete a total, so an incomplete one that was sent stays an estimate.
+    fn sendable(&self, Totals { by_epoch, incomplete }: Totals, epochs: Range<i64>) -> Vec<(i64, Total)> {
+        let mut totals = by_epoch;
+        totals.retain(|(epoch, _)| !incomplete.contains(epoch) || self.deliveries.contains_key(epoch));
+
         for (epoch, _) in self.deliveries.range(epochs) {
             if let Err(place) = totals.binary_search_by_key(epoch, |total| total.0) {
                 totals.insert(place, (*epoch, Total::RETRACTED));
@@ -139,7 +143,7 @@ impl Register {
         let open = self.readings.open(&self.definition, epoch_ms);
         let totals = open.totals.clone();
         let unfinished = open.unfinished;
-        let mut totals = self.with_retracted(totals, self.readings.first_open()..i64::MAX);
+        let mut totals = self.sendable(totals, self.readings.first_open()..i64::MAX);
         totals.extend(self.closed.iter().map(|(epoch, total)| (*epoch, *total)));
         (totals, unfinished)
     }

@@ -11,6 +11,29 @@ fn an_unfinished_epoch_waits_until_the_register_falls_silent() {
 }
 
 #[test]
+fn an_epoch_gets_no_total_if_a_part_of_its_energy_is_not_counted() {
+    let series = |step_wh: i64| {
+        let count = |n: i64| 700_123 + 100 * n + if n > 4 { step_wh } else { 0 };
+        Vec::from_iter((0..=9).map(|n| (n * 5 * MINUTE, count(n))))
+    };
+
+    for step_wh in [1_750, -700_000] {
+        assert_eq!(
+            Rig::with(&series(step_wh)).totals(),
+            [(0, 300, false), (2, 300, false)]
+        );
+    }
+    assert_eq!(Rig::with(&series(600)).totals()[1], (1, 900, false));
+}
+
+#[test]
+fn a_quick_restart_leaves_an_estimate() {
+    let series =
+        Vec::from_iter((0..=15).map(|n| (n * MINUTE, if n < 8 { 700_123 + 10 * n } else { 10 * n })));
+    assert_eq!(Rig::with(&series).totals(), [(0, 140, true)]);
+}
+
+#[test]
 fn an_impossible_time_makes_an_estimate_at_the_arrival() {
     for wrong in [5_000, LATER, i64::MAX, i64::MIN] {
         let mut rig = Rig::with(&[(0, 100)]);
