@@ -6,7 +6,11 @@
 //!
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
+mod spread;
+
 use std::ops::Range;
+
+pub use spread::spread_into_nights;
 
 /// A gap is compared with this many days before it, and as many after it.
 pub const COMPARED_DAYS: u64 = 7;
@@ -35,7 +39,7 @@ pub trait Plant {
 }
 
 /// The watt-hours that a plant fed in during consecutive epochs.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct FeedIns {
     /// The epoch of the first value.
     pub first: u64,

@@ -1,5 +1,5 @@
 //! The course of one meter's energy: when it feeds in, in which directions it flows, and where it was spread
-//! evenly over a day.
+//! evenly over a day or into a night.
 
 use std::ops::Range;
 
@@ -60,6 +60,11 @@ pub(crate) struct MeterShape {
     pub(crate) fed_in: Flow,
     first_feed_in: u64,
     feed_ins: Vec<FeedIn>,
+    /// The runs of epochs whose feed-in is estimated.
+    estimated_feed_ins: Vec<Range<u64>>,
+    /// From its first value to its last.
+    recorded: Range<u64>,
+    day_epochs: u64,
     /// The length of the shortest day, on which the clocks go forward.
     min_day_epochs: u64,
     plateau: Plateau,
@@ -84,6 +89,9 @@ impl MeterShape {
             fed_in: Flow::default(),
             first_feed_in: 0,
             feed_ins: Vec::new(),
+            estimated_feed_ins: Vec::new(),
+            recorded: 0..0,
+            day_epochs: days.length(),
             min_day_epochs: (days.length() * 23).div_ceil(24),
             plateau: Plateau::default(),
             spread: EpochSet::default(),
@@ -103,12 +111,14 @@ impl MeterShape {
         let mut drawn_wh = 0;
         let mut fed_in_wh = 0;
         let mut estimated_wh = 0;
+        let mut is_feed_in_estimated = false;
         for parts in by_label.chunk_by(|one, other| one.label == other.label) {
             let total_wh = net_energy(parts);
             drawn_wh += total_wh.max(0);
             fed_in_wh += (-total_wh).max(0);
             if estimates.has(parts[0].label.as_str()) {
                 estimated_wh += total_wh.abs();
+                is_feed_in_estimated |= total_wh < 0;
             }
         }
 
@@ -117,6 +127,15 @@ impl MeterShape {
         if fed_in_wh > 0 {
             self.add_feed_in(epoch, fed_in_wh);
         }
+        if is_feed_in_estimated {
+            let run = self.estimated_feed_ins.pop_if(|run| run.end == epoch);
+            self.estimated_feed_ins
+                .push(run.map_or(epoch, |run| run.start)..epoch + 1);
+        }
+        if self.recorded.is_empty() {
+            self.recorded.start = epoch;
+        }
+        self.recorded.end = epoch + 1;
         if estimates.any() {
             self.add_estimate(epoch, estimated_wh);
         }
@@ -141,9 +160,16 @@ impl MeterShape {
         found.map(move |feed_in| (epoch_of(feed_in), u64::from(feed_in.energy_wh)))
     }
 
-    /// The epochs whose energy is an even part of the total of a day or more.
+    /// The epochs whose energy is an even part of the total of a day or more, or of a gap that reaches into
+    /// a plant's night.
     pub(crate) fn spread(&self) -> EpochSet {
-        EpochSet::union([&self.spread, &self.long_plateau()])
+        let gaps =
+            nights::spread_into_nights(self, &self.estimated_feed_ins, &self.recorded, self.day_epochs);
+        let mut spread = EpochSet::union([&self.spread, &self.long_plateau()]);
+        for gap in gaps {
+            spread.include(&EpochSet::from(gap));
+        }
+        spread
     }
 
     fn add_feed_in(&mut self, epoch: u64, energy_wh: i128) {
@@ -194,15 +220,17 @@ impl MeterShape {
 mod tests {
     use super::*;
 
-    /// The spread epochs of a meter with these hourly estimates.
-    fn spread(estimates: impl IntoIterator<Item = i64>) -> EpochSet {
-        let booking = |label: &str, drawn| Booking {
+    fn booking(label: &str, drawn: i64) -> Booking {
+        Booking {
             meter: 0,
             order: 0,
             label: label.parse().expect("a label"),
             drawn,
-        };
+        }
+    }
 
+    /// The spread epochs of a meter with these hourly estimates.
+    fn spread(estimates: impl IntoIterator<Item = i64>) -> EpochSet {
         let mut shape = MeterShape::new(Days::new(0, 24));
         for (epoch, drawn) in (0..).zip(estimates) {
             shape.add(epoch, &[booking("E1", drawn), booking("estimated#1 E1", 0)]);
@@ -229,5 +257,24 @@ mod tests {
             spread((0..48).map(|hour| 100 * (hour / 2 % 12))).is_empty(),
             "rows of two hours"
         );
+    }
+
+    #[test]
+    fn a_shorter_gap_is_spread_if_it_reaches_into_a_plants_night() {
+        let spread = |gap: Range<u64>| {
+            let mut shape = MeterShape::new(Days::new(0, 24));
+            for hour in 0..72 {
+                if gap.contains(&hour) {
+                    shape.add(hour, &[booking("B1", -400), booking("estimated#1 B1", 0)]);
+                } else {
+                    let is_sunny = (7..17).contains(&(hour % 24));
+                    shape.add(hour, &[booking("B1", if is_sunny { -900 } else { 0 })]);
+                }
+            }
+            shape.spread()
+        };
+
+        assert_eq!(spread(14..22), EpochSet::from(14..22));
+        assert!(spread(8..16).is_empty());
     }
 }

@@ -8,12 +8,15 @@ use std::sync::Arc;
 
 use community::{Direction, Meter, Span, Terms};
 use jiff::civil::Date;
+use nights::FeedIns;
 use protocol::response::books::run::{Completeness, MeterDays, UnstatedDirection};
 
 use super::checks::Cause;
 use super::completeness::DayCounts;
 use super::directions::{DRAWN, Directions, FED_IN, Metered, Value, Ways};
 
+/// The quarter-hours of a day.
+const DAY: u64 = 96;
 /// The quarter-hours of the day on which the clocks go forward.
 const SHORTEST_DAY: u64 = 92;
 /// The parts of an evenly spread total differ by a watt-hour in each of two directions.
@@ -47,6 +50,9 @@ struct Track {
     has_fed_in: bool,
     /// Those of a day or more, and the newest.
     plateaus: Vec<Plateau>,
+    feed_ins: FeedIns,
+    /// The runs of epochs whose feed-in is estimated.
+    estimated_feed_ins: Vec<Span>,
 }
 
 impl Plateau {
@@ -75,6 +81,52 @@ impl Track {
         self.plateaus.pop_if(|newest| !newest.lasts_a_day());
         let span = epoch..epoch + 1;
         self.plateaus.push(Plateau { span, energy_wh });
+    }
+
+    fn add_feed_in(&mut self, epoch: u64, values: &[Value]) {
+        let fed_in = || values.iter().filter(|value| value.drawn < 0);
+        let energy_wh = fed_in().fold(0, |sum: u64, value| {
+            sum.saturating_add(value.drawn.unsigned_abs())
+        });
+        if energy_wh == 0 {
+            return;
+        }
+
+        let course = &mut self.feed_ins;
+        if course.energy_wh.is_empty() {
+            course.first = epoch;
+        }
+        course.energy_wh.resize((epoch - course.first) as usize, 0);
+        course.energy_wh.push(energy_wh);
+
+        if fed_in().any(|value| value.is_estimated) {
+            let run = self.estimated_feed_ins.pop_if(|run| run.end == epoch);
+            self.estimated_feed_ins
+                .push(run.map_or(epoch, |run| run.start)..epoch + 1);
+        }
+    }
+
+    /// The epochs whose energy is spread evenly over a day or more, or into a plant's night, in order.
+    fn spread(&self) -> Vec<Span> {
+        let (Some((first, _)), Some((last, _))) = (self.stretches.first(), self.stretches.last()) else {
+            return Vec::new();
+        };
+        let recorded = first.start..last.end;
+        let mut spans = nights::spread_into_nights(&self.feed_ins, &self.estimated_feed_ins, &recorded, DAY);
+
+        let plateaus = self.plateaus.iter().filter(|plateau| plateau.lasts_a_day());
+        spans.extend(plateaus.map(|plateau| plateau.span.clone()));
+        spans.sort_by_key(|span| span.start);
+
+        // A long gap is found in both ways, and its days must count once.
+        spans.dedup_by(|next, span| {
+            let overlaps = next.start < span.end;
+            if overlaps {
+                span.end = span.end.max(next.end);
+            }
+            overlaps
+        });
+        spans
     }
 
     /// The directions that it has had in the month, or for which it has measured zeros. `usual` has each
@@ -164,6 +216,7 @@ impl Tally {
             track.has_drawn |= values.iter().any(|value| value.drawn > 0);
             track.has_fed_in |= values.iter().any(|value| value.drawn < 0);
             track.add_estimates(epoch, values);
+            track.add_feed_in(epoch, values);
             if let Some((span, _)) = track.stretches.last_mut().filter(|(_, last)| **last == report) {
                 span.end = epoch + 1;
             } else {
@@ -250,9 +303,8 @@ impl Findings {
                 self.estimated.push((listing, span.clone()));
             }
         }
-        let plateaus = track.plateaus.iter().filter(|plateau| plateau.lasts_a_day());
         self.spread
-            .extend(plateaus.map(|plateau| (listing, plateau.span.clone())));
+            .extend(track.spread().into_iter().map(|span| (listing, span)));
 
         let seen = metered.seen(listed);
         if may_feed_in(listed, seen, gaps > 0) {
@@ -372,5 +424,26 @@ mod tests {
         let hourly_totals = |epoch: u64| 10 * (epoch.cast_signed() / 4 % 24);
         assert!(spread(hourly_totals).is_empty());
         assert!(spread(|_| 0).is_empty());
+    }
+
+    #[test]
+    fn a_shorter_gap_is_spread_if_it_reaches_into_a_plants_night() {
+        let spread = |gap: Span| {
+            let mut track = Track::default();
+            track.stretches.push((0..3 * DAY, Arc::default()));
+            for epoch in 0..3 * DAY {
+                let mut value = Value::estimate(-200);
+                value.is_estimated = gap.contains(&epoch);
+                if value.is_estimated || (28..72).contains(&(epoch % DAY)) {
+                    track.add_estimates(epoch, std::slice::from_ref(&value));
+                    track.add_feed_in(epoch, &[value]);
+                }
+            }
+            track.spread()
+        };
+
+        assert_eq!(spread(60..130), [60..130; 1]);
+        assert_eq!(spread(60..170), [60..170; 1]);
+        assert!(spread(30..70).is_empty());
     }
 }

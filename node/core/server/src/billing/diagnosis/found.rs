@@ -108,7 +108,7 @@ pub(crate) enum Finding {
 pub(crate) enum Flaw {
     Missing,
     Cleared,
-    /// Estimated by spreading a total over a day or more.
+    /// Estimated by spreading a total over a day or more, or into a plant's night.
     Spread,
     /// Estimated otherwise. The bill's own statements show that if `is_on_bill`.
     Estimated {

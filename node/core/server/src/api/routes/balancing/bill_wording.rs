@@ -111,9 +111,10 @@ impl<'a> Wording<'a> {
                 "Have the right values imported, or 0 if there was no energy, and then seal their period. If a label was \
                  a mistake, import the meter's own file again with --replace-label LABEL",
             ),
-            Kind::SpreadValues => {
-                advice("Have the measured values imported or sent, and then seal their period")
-            }
+            Kind::SpreadValues => advice(
+                "Have the measured values imported or sent, and then seal their period. A gap of less than a day counts \
+                 too if it lets a plant feed in at night",
+            ),
             Kind::PeriodNotEnded => advice("Wait until it has ended, or end it with --to last"),
             Kind::AwaitsApproval => vec![
                 Remedy::new(
