@@ -8,7 +8,7 @@ use crate::common::{Output, gridseal};
 
 /// The causes of an import that must stop.
 #[track_caller]
-fn causes(output: &Output) -> Vec<Value> {
+pub(super) fn causes(output: &Output) -> Vec<Value> {
     assert_eq!(output.code, 1, "{}", output.stderr);
     let printed: Value = serde_json::from_str(&output.stdout).expect("JSON");
     printed["causes"].as_array().expect("a list").clone()
@@ -16,7 +16,7 @@ fn causes(output: &Output) -> Vec<Value> {
 
 impl Node {
     #[track_caller]
-    fn follow(&self, remedy: &Value) {
+    pub(super) fn follow(&self, remedy: &Value) {
         let commands: Vec<Vec<String>> =
             serde_json::from_value(remedy["commands"].clone()).expect("commands");
         assert!(!commands.is_empty(), "{remedy}");

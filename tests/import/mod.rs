@@ -11,6 +11,7 @@ mod reading;
 mod registers;
 mod resealing;
 mod sealing;
+mod values;
 
 use serde_json::json;
 

@@ -156,7 +156,7 @@ fn what_is_missing_or_too_much_is_named() {
         assert_eq!(code, 0, "{stderr}");
         stderr
     };
-    let said = import(&[]);
+    let said = import(&["--accept", "impossible-value"]);
     for line in [
         phrase!("9902: 3 quarter-hours missing, 1 June 00:15–01:00\n"),
         phrase!("9903: 3 quarter-hours missing, 1 June 00:30–01:15\n"),

@@ -53,6 +53,7 @@ async fn import_file(session: &Session, path: PathBuf, text: &str) -> Booked {
         clock: survey.review.clock(),
         may_overlap: survey.review.may_overlap,
         has_partial_values: survey.review.has_partial_values,
+        exceeded_fuse: survey.review.exceeded_fuse(),
     };
     let consent = Consent {
         accepted: Accepted::default(),

@@ -1,18 +1,11 @@
-//! The values that an import would book in part, or replace although nothing ranks them below the files'
-//! values.
+//! The values that an import would book in part or against all likelihood, or replace although nothing ranks
+//! them below the files' values.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use meters::{Flow, Spike};
 use serde::Serialize;
-
-use crate::conflicts::Conflicts;
-use crate::stored::Total;
-use crate::window::{Displaced, Entry, Window};
-
-/// The number of a meter's undone corrections that a cause lists.
-const MAX_REVERSALS: usize = 10;
 
 /// Why an import stops before it books anything.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -60,6 +53,53 @@ pub enum Cause {
         #[serde(flatten)]
         extent: Extent,
     },
+    /// Hours would flatten the ledger's quarter-hours, and have other sums.
+    CoarserValues {
+        /// The meter.
+        meter: Arc<str>,
+        /// The files' values that would replace finer ones.
+        #[serde(flatten)]
+        extent: Extent,
+        /// The sums of the first such hour or half-hour.
+        first: Sums,
+    },
+    /// A file that doesn't name its meter would change most of a day's measured values.
+    OverwrittenMeter {
+        /// The meter that an option or a layout names.
+        meter: Arc<str>,
+        /// The first such file.
+        file: String,
+        /// All measured values that would change.
+        #[serde(flatten)]
+        extent: Extent,
+        /// Their sums.
+        #[serde(flatten)]
+        sums: Sums,
+    },
+    /// Values are above the fuse, and far above their meter's others.
+    ImpossibleValue {
+        /// The meter.
+        meter: Arc<str>,
+        /// The file that has them.
+        file: String,
+        /// The values.
+        #[serde(flatten)]
+        extent: Extent,
+        /// The largest of them.
+        largest: Spike,
+    },
+    /// A meter's energy would flow only in the direction that it didn't have in the week before.
+    ReversedMeter {
+        /// The meter.
+        meter: Arc<str>,
+        /// The file in which it turns round.
+        file: String,
+        /// The new direction.
+        flow: Flow,
+        /// The quarter-hours with energy in that direction.
+        #[serde(flatten)]
+        extent: Extent,
+    },
 }
 
 impl causes::Cause for Cause {
@@ -68,6 +108,10 @@ impl causes::Cause for Cause {
         "conflicting-files",
         "replaced-label",
         "missing-values",
+        "coarser-values",
+        "overwritten-meter",
+        "impossible-value",
+        "reversed-meter",
     ];
 
     fn name(&self) -> &'static str {
@@ -76,6 +120,10 @@ impl causes::Cause for Cause {
             Cause::ConflictingFiles { .. } => "conflicting-files",
             Cause::ReplacedLabel { .. } => "replaced-label",
             Cause::MissingValues { .. } => "missing-values",
+            Cause::CoarserValues { .. } => "coarser-values",
+            Cause::OverwrittenMeter { .. } => "overwritten-meter",
+            Cause::ImpossibleValue { .. } => "impossible-value",
+            Cause::ReversedMeter { .. } => "reversed-meter",
         }
     }
 }
@@ -96,7 +144,7 @@ pub struct Extent {
 
 impl Extent {
     /// Epochs must come in order.
-    fn add(&mut self, epoch: u64, drawn: i64) {
+    pub(crate) fn add(&mut self, epoch: u64, drawn: i64) {
         if self.values == 0 {
             self.first_epoch = epoch;
         }
@@ -120,119 +168,12 @@ pub struct Reversal {
     pub former_wh: i64,
 }
 
-/// The values that one file or label would lose.
-#[derive(Clone, Default)]
-struct Loss {
-    meters: BTreeSet<Arc<str>>,
-    labels: BTreeSet<Arc<str>>,
-    extent: Extent,
-}
-
-/// Sums up single values to causes. Epochs must come in order.
-#[derive(Clone, Default)]
-pub struct Findings {
-    /// By meter.
-    reversals: BTreeMap<Arc<str>, (Extent, Vec<Reversal>)>,
-    /// By the places of the loser and the winner.
-    by_files: BTreeMap<[usize; 2], Loss>,
-    by_label: BTreeMap<Arc<str>, Loss>,
-    /// By the place of the file that lacks rows.
-    partial: BTreeMap<usize, Loss>,
-}
-
-impl Findings {
-    /// Records the causes of a window's files in a ledger without values: where rows are missing, and where
-    /// only the files' order has decided.
-    pub fn add_files(&mut self, window: &Window, conflicts: &Conflicts) {
-        for entry in window.entries.iter().filter(|entry| entry.is_partial) {
-            self.add_partial(window, entry);
-        }
-        for displaced in &window.displaced {
-            self.add_displaced(window, displaced, conflicts);
-        }
-    }
-
-    /// Records a displaced value, unless it is outranked or the user has given up its label.
-    pub(crate) fn add_displaced(&mut self, window: &Window, displaced: &Displaced, conflicts: &Conflicts) {
-        let Displaced {
-            entry,
-            winner,
-            is_outranked,
-        } = displaced;
-        let label = &window.channel(entry).label;
-        let is_other_label = *label != window.channel(winner).label;
-        let is_given_up = is_other_label && conflicts.replace_label.iter().any(|named| **named == **label);
-        if *is_outranked || is_given_up {
-            return;
-        }
-
-        let files = [window.file(entry), window.file(winner)];
-        let loss = self.by_files.entry(files).or_default();
-        loss.meters.insert(Arc::clone(&window.meters[entry.meter]));
-        loss.extent.add(entry.epoch, entry.drawn);
-        if is_other_label {
-            loss.labels.insert(Arc::clone(label));
-        }
-    }
-
-    pub(crate) fn add_reversal(&mut self, meter: &Arc<str>, reversal: Reversal) {
-        let (extent, listed) = self.reversals.entry(Arc::clone(meter)).or_default();
-        extent.add(reversal.epoch, reversal.corrected_wh);
-        if listed.len() < MAX_REVERSALS {
-            listed.push(reversal);
-        }
-    }
-
-    pub(crate) fn add_erased(&mut self, window: &Window, cell: &Entry, total: &Total) {
-        let loss = self.by_label.entry(total.label.as_str().into()).or_default();
-        loss.meters.insert(Arc::clone(&window.meters[cell.meter]));
-        loss.extent.add(cell.epoch, total.drawn);
-    }
-
-    pub(crate) fn add_partial(&mut self, window: &Window, entry: &Entry) {
-        let loss = self.partial.entry(window.file(entry)).or_default();
-        loss.meters.insert(Arc::clone(&window.meters[entry.meter]));
-        loss.extent.add(entry.epoch, entry.drawn);
-    }
-
-    /// The causes. `paths` are those of the files.
-    pub fn into_causes(self, paths: &[PathBuf]) -> Vec<Cause> {
-        let mut causes = Vec::new();
-        for (
-            places,
-            Loss {
-                meters,
-                labels,
-                extent,
-            },
-        ) in self.by_files
-        {
-            let files = places.map(|place| paths[place].display().to_string());
-            causes.push(Cause::ConflictingFiles {
-                files,
-                meters,
-                labels,
-                extent,
-            });
-        }
-        for (meter, (extent, reversals)) in self.reversals {
-            causes.push(Cause::UndoneCorrection {
-                meter,
-                extent,
-                reversals,
-            });
-        }
-        for (label, Loss { meters, extent, .. }) in self.by_label {
-            causes.push(Cause::ReplacedLabel {
-                label,
-                meters,
-                extent,
-            });
-        }
-        for (place, Loss { meters, extent, .. }) in self.partial {
-            let file = paths[place].display().to_string();
-            causes.push(Cause::MissingValues { file, meters, extent });
-        }
-        causes
-    }
+/// The energy of the same quarter-hours on both sides, without its sign.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Sums {
+    /// In the ledger.
+    pub ledger_wh: u64,
+    /// In the files.
+    pub files_wh: u64,
 }

@@ -9,6 +9,7 @@ use meters::overlap::{Channels, Fate, Verdict, compare, precedence};
 use meters::{Report, Value};
 
 use crate::conflicts::Conflicts;
+use crate::resolution::{self, HOUR};
 use crate::window::{Displaced, Entry, Source, Window, tidy};
 
 /// Values in memory at once.
@@ -55,14 +56,14 @@ pub struct Namesakes {
     pub epoch: u64,
 }
 
-/// Ranges of epochs whose values fit in memory together.
+/// Ranges of epochs whose values fit in memory together. An hour stays whole, because it is judged so.
 pub fn ranges(counts: &Counts) -> Vec<RangeInclusive<u64>> {
     let mut ranges: Vec<RangeInclusive<u64>> = Vec::new();
     let mut held = HELD;
     for (epoch, count) in counts {
         held += count;
         match ranges.last_mut() {
-            Some(last) if held <= HELD => *last = *last.start()..=*epoch,
+            Some(last) if held <= HELD || last.end() / HOUR == epoch / HOUR => *last = *last.start()..=*epoch,
             _ => {
                 ranges.push(*epoch..=*epoch);
                 held = *count;
@@ -111,6 +112,8 @@ impl Files<'_> {
                         issued: 0,
                         estimated: value.estimated,
                         is_partial: value.is_partial,
+                        is_cut: value.is_cut,
+                        interval: value.interval,
                     });
                 }
             })?;
@@ -126,21 +129,25 @@ impl Files<'_> {
                 }
                 (entry.source, entry.meter) = *kept[number].get_or_insert_with(|| {
                     let mut channel = channels[number].clone();
+                    let is_assigned = summary.assigned.contains(&*channel.meter);
                     if let Some(assets) = self.assets {
                         channel.meter = Arc::clone(&assets[&channel.meter]);
                     }
-                    channel.is_separate = self
-                        .conflicts
-                        .keep_label
-                        .iter()
-                        .any(|label| **label == *channel.label);
+                    if let Some(label) = self.conflicts.relabelled(&channel.label) {
+                        channel.label = label.into();
+                    }
+                    channel.is_separate = self.conflicts.is_separate(&channel.label);
                     let meter = *places
                         .entry(tidy(&channel.meter).into())
                         .or_insert_with_key(|id| {
                             window.meters.push(Arc::clone(id));
                             window.meters.len() - 1
                         });
-                    window.sources.push(Source { channel, file });
+                    window.sources.push(Source {
+                        channel,
+                        file,
+                        is_assigned,
+                    });
                     (narrow(window.sources.len() - 1), meter)
                 });
             }
@@ -159,9 +166,10 @@ impl Files<'_> {
         if self.paths.len() == 1 {
             return Ok(());
         }
+        let mut repeated = resolution::drop_inferior(window);
+
         let mut merged = Vec::with_capacity(window.entries.len());
         let mut known = Vec::new();
-        let mut repeated = 0;
         let mut lost = Vec::new();
         let mut displaced = Vec::new();
         for cell in window.entries.chunk_by(Entry::is_same_cell) {
@@ -309,7 +317,7 @@ mod tests {
     #[test]
     fn windows_hold_what_fits_in_memory() {
         let counts: Counts = [(1, HELD / 2), (2, HELD / 2), (5, 1), (9, HELD * 2), (10, 1)].into();
-        assert_eq!(ranges(&counts), [1..=2, 5..=5, 9..=9, 10..=10]);
+        assert_eq!(ranges(&counts), [1..=2, 5..=5, 9..=10]);
         assert_eq!(ranges(&Counts::new()), []);
     }
 }

@@ -1,10 +1,15 @@
 //! What the ledger has for one meter and epoch, and what it had before.
 
+use std::collections::BTreeMap;
+
 use ledger::model::estimate::{Estimates, is_gap_mark, is_mark};
+use meters::overlap::{Amount, Channel};
 use site::FolderMark;
 
+use crate::conflicts::Conflicts;
+
 /// What a meter has under one label.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Total {
     /// The label.
     pub label: String,
@@ -26,6 +31,16 @@ impl Total {
         values.rfind(|drawn| *drawn != 0).unwrap_or(0)
     }
 
+    /// How often it has been changed.
+    pub(crate) fn corrections(&self) -> usize {
+        self.earlier.len()
+    }
+
+    /// Its value after so many changes, or after all if it has had fewer.
+    pub(crate) fn after(&self, corrections: usize) -> i64 {
+        self.earlier.get(corrections).copied().unwrap_or(self.drawn)
+    }
+
     /// Whether this value has been corrected. A 0 counts only as the first one, since a value that is booked
     /// again passes through 0.
     pub(crate) fn has_replaced(&self, drawn: i64, tolerance_wh: u64) -> bool {
@@ -42,7 +57,7 @@ impl Total {
 }
 
 /// What a meter has in one epoch.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Stored {
     pub(crate) totals: Vec<Total>,
     pub(crate) estimates: Estimates,
@@ -121,5 +136,58 @@ impl Stored {
         totals
             .flat_map(|total| total.earlier.iter().chain([&total.drawn]))
             .any(|seen| seen.abs_diff(drawn) <= 1)
+    }
+}
+
+/// What the ledger has of a window's meters in some of its epochs.
+#[derive(Default)]
+pub struct Excerpt {
+    /// By epoch and the meter's place in the window.
+    cells: BTreeMap<(u64, usize), Stored>,
+    /// One for each label in them.
+    channels: BTreeMap<String, Channel>,
+    nothing: Stored,
+}
+
+impl Excerpt {
+    /// The plan of an epoch looks at this many of the window's epochs before and after it: its own hour, and
+    /// the next one.
+    pub const REACH: u64 = 8;
+
+    /// Adds cells, each by its epoch and meter.
+    pub fn extend(&mut self, cells: impl IntoIterator<Item = ((u64, usize), Stored)>, conflicts: &Conflicts) {
+        for (place, stored) in cells {
+            for Total { label, .. } in &stored.totals {
+                if !self.channels.contains_key(label) {
+                    let mut channel = Channel::labelled(label);
+                    channel.is_separate = conflicts.is_separate(label);
+                    self.channels.insert(label.clone(), channel);
+                }
+            }
+            self.cells.insert(place, stored);
+        }
+    }
+
+    /// The channel of one of its totals.
+    pub(crate) fn channel(&self, total: &Total) -> &Channel {
+        &self.channels[&total.label]
+    }
+
+    /// A total with the energy that it had last, which tells its direction even after it was set to 0.
+    pub(crate) fn last_amount(&self, total: &Total) -> Amount<'_> {
+        Amount {
+            channel: self.channel(total),
+            drawn: total.last_energy(),
+        }
+    }
+
+    /// Drops what the plans of this epoch and later ones don't look at.
+    pub fn advance_to(&mut self, epoch: u64) {
+        self.cells = self.cells.split_off(&(epoch.saturating_sub(Self::REACH), 0));
+    }
+
+    /// What a meter has in an epoch.
+    pub fn at(&self, epoch: u64, meter: usize) -> &Stored {
+        self.cells.get(&(epoch, meter)).unwrap_or(&self.nothing)
     }
 }

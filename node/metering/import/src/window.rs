@@ -1,10 +1,11 @@
 //! The values of all files for a range of epochs, with energy that several files describe counted once.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use meters::Value;
 use meters::overlap::{Amount, Channel};
+use meters::{Fuse, Interval, Spike, Value};
 
 /// A value in a window.
 #[derive(Clone, Copy)]
@@ -22,12 +23,16 @@ pub struct Entry {
     pub(crate) issued: u32,
     pub(crate) estimated: bool,
     pub(crate) is_partial: bool,
+    pub(crate) is_cut: bool,
+    pub(crate) interval: Interval,
 }
 
 /// A channel, and the place of its file.
 pub(crate) struct Source {
     pub(crate) channel: Channel,
     pub(crate) file: usize,
+    /// Whether only an option or a layout says whose it is.
+    pub(crate) is_assigned: bool,
 }
 
 /// A value that another file's value has displaced.
@@ -52,6 +57,8 @@ pub struct Window {
     pub(crate) displaced: Vec<Displaced>,
     /// Whether the files are those that a community's file lists, and so are always imported together.
     pub(crate) is_listed: bool,
+    /// The impossible values, by their meter, epoch and watt-hours.
+    pub(crate) spikes: BTreeMap<(usize, u64, i64), Spike>,
 }
 
 /// An id in the form that the ledger gives new ones.
@@ -68,6 +75,8 @@ impl Entry {
             drawn: self.drawn,
             estimated: self.estimated,
             is_partial: self.is_partial,
+            is_cut: self.is_cut,
+            interval: self.interval,
             line: 0,
         }
     }
@@ -81,24 +90,39 @@ impl Entry {
 impl Window {
     /// A window without files, in which one meter has an unlabelled 0 in each of these ascending epochs.
     pub fn of_zeros(meter: &str, epochs: impl Iterator<Item = u64>) -> Self {
-        let mut channel = Channel::labelled("");
-        channel.meter = tidy(meter).into();
-        let zero = |epoch| Entry {
-            epoch,
-            drawn: 0,
-            meter: 0,
-            source: 0,
-            order: 0,
-            issued: 0,
-            estimated: true,
-            is_partial: false,
-        };
-        Self {
-            entries: epochs.map(zero).collect(),
-            meters: vec![Arc::clone(&channel.meter)],
-            sources: vec![Source { channel, file: 0 }],
-            ..Self::default()
+        Self::of_meters(vec![tidy(meter).into()], epochs)
+    }
+
+    /// The same for several different meters, whose ids have the ledger's form.
+    pub fn of_meters(meters: Vec<Arc<str>>, epochs: impl Iterator<Item = u64>) -> Self {
+        let mut window = Self::default();
+        for meter in &meters {
+            let mut channel = Channel::labelled("");
+            channel.meter = Arc::clone(meter);
+            window.sources.push(Source {
+                channel,
+                file: 0,
+                is_assigned: false,
+            });
         }
+
+        for epoch in epochs {
+            let zeros = (0..meters.len()).zip(0..).map(|(meter, source)| Entry {
+                epoch,
+                drawn: 0,
+                meter,
+                source,
+                order: 0,
+                issued: 0,
+                estimated: true,
+                is_partial: false,
+                is_cut: false,
+                interval: Interval::default(),
+            });
+            window.entries.extend(zeros);
+        }
+        window.meters = meters;
+        window
     }
 
     /// The series that have values in these epochs.
@@ -112,6 +136,49 @@ impl Window {
         let start = self.displaced.partition_point(is_before);
         let rest = self.displaced[start..].iter();
         rest.take_while(|other| other.entry.is_same_cell(cell))
+    }
+
+    /// The values of a meter in an epoch.
+    pub(crate) fn cell(&self, epoch: u64, meter: usize) -> &[Entry] {
+        let place = |entry: &Entry| (entry.epoch, entry.meter);
+        let start = self
+            .entries
+            .partition_point(|entry| place(entry) < (epoch, meter));
+        let rest = self.entries[start..].iter();
+        let length = rest.take_while(|entry| place(entry) == (epoch, meter)).count();
+        &self.entries[start..start + length]
+    }
+
+    /// Finds the values that are above the fuse, and far above their meter's others. The files must have been
+    /// merged, so that a corrected value is no longer among them.
+    pub fn find_spikes(&mut self, fuse: Fuse) {
+        let mut by_meter = BTreeMap::<usize, Vec<(u64, i64)>>::new();
+        for entry in &self.entries {
+            if entry.drawn.unsigned_abs() > fuse.max_wh() {
+                by_meter.entry(entry.meter).or_default();
+            }
+        }
+        for entry in &self.entries {
+            if let Some(values) = by_meter.get_mut(&entry.meter) {
+                values.push((entry.epoch, entry.drawn));
+            }
+        }
+
+        for (meter, values) in by_meter {
+            for spike in fuse.spikes(values.iter().copied()) {
+                self.spikes.insert((meter, spike.epoch, spike.drawn), spike);
+            }
+        }
+    }
+
+    /// Why a value is impossible, if it is.
+    pub(crate) fn spike(&self, entry: &Entry) -> Option<Spike> {
+        self.spikes.get(&(entry.meter, entry.epoch, entry.drawn)).copied()
+    }
+
+    /// Whether only an option or a layout says whose value this is.
+    pub(crate) fn is_assigned(&self, entry: &Entry) -> bool {
+        self.sources[entry.source as usize].is_assigned
     }
 
     pub(crate) fn file(&self, entry: &Entry) -> usize {

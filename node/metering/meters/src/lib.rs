@@ -4,7 +4,7 @@
 //!
 //! | module | job |
 //! | --- | --- |
-//! | `community` | checks for an energy community's files |
+//! | `community`, `fuse` | checks for an energy community's files; values that no meter can have measured |
 //! | `draft` | collects a file's open points in one draft layout |
 //! | `forecast` | predicts from their ends how files continue each other's counters |
 //! | `file` | detects the format and opens archives |
@@ -29,6 +29,7 @@ mod draft;
 mod file;
 mod forecast;
 mod formats;
+mod fuse;
 mod heading;
 mod input;
 mod layout;
@@ -52,9 +53,11 @@ pub use community::DailyProfile;
 pub use counters::{CountAt, CounterOptions, InvalidMaxKw, MaxKw, ends::CounterEnds, seams::Seams};
 pub use draft::Draft;
 pub use file::records::Records;
+pub use fuse::{Fuse, Spike};
 pub use options::{Column, Options, RegisterKind, Role, Values};
 pub use output::Value;
 pub use output::coverage::{Clock, Coverage, Gaps};
+pub use output::interval::Interval;
 pub use output::report::{Report, Skipped};
 pub use saved::Layout;
 

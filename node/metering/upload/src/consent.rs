@@ -25,12 +25,7 @@ impl Consent {
         undone: Undone,
     ) -> Result<Vec<Report>, Error> {
         let found = findings.into_causes(sources.files.paths);
-        let is_listed = sources.files.entries.is_some();
-        let reports = Vec::from_iter(
-            found
-                .iter()
-                .map(|cause| wording::report(cause, &sources.clock, is_listed, &self.command)),
-        );
+        let reports = wording::reports(&found, sources, &self.command);
 
         let open = self.accepted.open(&reports);
         if open.is_empty() {

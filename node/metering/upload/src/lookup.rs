@@ -49,6 +49,8 @@ pub struct Lookup<'a> {
     pub sealed: BTreeSet<u64>,
     /// By meter: the newest epoch with a statement, up to the last that the window has of it.
     newest: Vec<Option<u64>>,
+    /// Whether an epoch whose archive file is lost counts as one without values.
+    skips_lost_days: bool,
 }
 
 /// Splits a window's entries into runs of whole epochs that are read together.
@@ -71,6 +73,15 @@ pub fn batches(mut entries: &[Entry]) -> impl Iterator<Item = &[Entry]> {
 impl<'a> Lookup<'a> {
     /// Finds out which of the window's epochs and meters have statements.
     pub async fn new(session: &'a Session, window: &'a Window) -> Result<Self, Error> {
+        Self::open(session, window, false).await
+    }
+
+    /// The same for epochs around an import's own. A lost day among them must not block the import.
+    pub(crate) async fn of_surroundings(session: &'a Session, window: &'a Window) -> Result<Self, Error> {
+        Self::open(session, window, true).await
+    }
+
+    async fn open(session: &'a Session, window: &'a Window, skips_lost_days: bool) -> Result<Self, Error> {
         let epochs = window.entries.chunk_by(|one, other| one.epoch == other.epoch);
         let list = EpochList::read(session, &Vec::from_iter(epochs.map(|entries| entries[0].epoch))).await?;
         let mut lookup = Self {
@@ -82,6 +93,7 @@ impl<'a> Lookup<'a> {
             sealed: list.sealed(),
             recent: list.node,
             newest: Vec::new(),
+            skips_lost_days,
         };
         let mut last = vec![None; window.meters.len()];
         for entry in window
@@ -200,7 +212,7 @@ impl<'a> Lookup<'a> {
         Ok(course.and_then(|course| Some(course.first()?.epoch)))
     }
 
-    /// `None` if the asset is unknown.
+    /// `None` if the asset is unknown, or a lost day is skipped.
     async fn ask<R: Call>(&self, request: &R) -> Result<Option<R::Response>, Error> {
         // Try a local read first, which needs no round trip to the other nodes, and decode it directly from
         // the bytes.
@@ -212,7 +224,7 @@ impl<'a> Lookup<'a> {
             return Ok(Some(reply.decode()?));
         }
         let answer = self.session.call(0, &ask).await?;
-        if answer.code() == "unknown_asset" {
+        if answer.code() == "unknown_asset" || self.skips_lost_days && answer.code() == "archive_damaged" {
             return Ok(None);
         }
         Ok(Some(answer.parse(R::NAME)?))

@@ -6,18 +6,14 @@ use std::path::{Path, PathBuf};
 
 use formatting::thousands;
 use import::{are_namesakes, tidy};
-use meters::{Clock, Coverage, Report, Value};
+use meters::{Clock, Coverage, Fuse, Report, Value};
 
 /// Meters and values that are named one by one.
 const NAMED: usize = 20;
-/// Between a phase and the neutral conductor, in Europe's grids.
-const VOLTS: u64 = 230;
-const PHASES: u64 = 3;
-const QUARTERS_OF_AN_HOUR: u64 = 4;
 
 /// Collects warnings while the files are read.
 pub struct Review {
-    fuse: u32,
+    fuse: Fuse,
     /// The first values that are too large.
     spikes: Vec<Value>,
     too_large: usize,
@@ -34,13 +30,8 @@ pub struct Review {
     named_after: BTreeMap<String, (PathBuf, Option<PathBuf>)>,
 }
 
-/// Watt-hours that a fuse lets through in a quarter-hour.
-fn max_wh(fuse: u32) -> u64 {
-    u64::from(fuse) * VOLTS * PHASES / QUARTERS_OF_AN_HOUR
-}
-
 impl Review {
-    pub(crate) fn new(fuse: u32) -> Self {
+    pub(crate) fn new(fuse: Fuse) -> Self {
         Self {
             fuse,
             spikes: Vec::new(),
@@ -56,7 +47,7 @@ impl Review {
 
     pub(crate) fn look(&mut self, value: &Value) {
         self.has_partial_values |= value.is_partial;
-        if value.drawn.unsigned_abs() > max_wh(self.fuse) {
+        if value.drawn.unsigned_abs() > self.fuse.max_wh() {
             self.too_large += 1;
             if self.spikes.len() < NAMED {
                 self.spikes.push(value.clone());
@@ -89,6 +80,11 @@ impl Review {
         self.covered.join(&summary.covered);
         let zone = Some(&summary.zone).filter(|zone| !zone.is_empty());
         self.zone = self.zone.take().or_else(|| zone.cloned());
+    }
+
+    /// The fuse, if any value is above it.
+    pub fn exceeded_fuse(&self) -> Option<Fuse> {
+        (self.too_large > 0).then_some(self.fuse)
     }
 
     /// The meters of all files.
@@ -146,8 +142,8 @@ impl Review {
                 spike.meter,
                 thousands(spike.drawn.into()),
                 clock.moment(spike.epoch),
-                self.fuse,
-                thousands(max_wh(self.fuse).into()),
+                self.fuse.amperes,
+                thousands(self.fuse.max_wh().into()),
             ));
         }
         if self.too_large > self.spikes.len() {

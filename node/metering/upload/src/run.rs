@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 
 use causes::{Message, message};
 use formatting::thousands;
-use import::{Adjoining, Change, Counts, Entry, Findings, Overruled, Planner, Shares, Stored, Window};
+use import::{Adjoining, Change, Counts, Entry, Excerpt, Findings, Overruled, Planner, Shares, Window};
 use protocol::request::cluster::Status;
 use serde_json::json;
 use session::Session;
@@ -24,7 +24,7 @@ use crate::energy::Energy;
 use crate::lookup::{Lookup, batches};
 use crate::sending::Sender;
 use crate::sources::Sources;
-use crate::{EPOCH_MS, Error, Undone, wording};
+use crate::{EPOCH_MS, Error, Undone, inquiries, wording};
 
 /// The numbers of imported values by outcome.
 #[derive(Debug)]
@@ -36,6 +36,8 @@ pub struct Booked {
     known: u64,
     /// Left out, so that no estimate replaces a measured value.
     ignored: u64,
+    /// Left out, because the ledger has finer or more complete values.
+    inferior: u64,
     /// Values that fell in epochs that were sealed already.
     pub late: u64,
     sealed: u64,
@@ -70,6 +72,7 @@ impl Booked {
             corrected,
             known,
             ignored,
+            inferior,
             late,
             sealed,
             ref accepted,
@@ -81,6 +84,9 @@ impl Booked {
         });
         if ignored > 0 {
             counts["ignoredEstimates"] = ignored.into();
+        }
+        if inferior > 0 {
+            counts["ignoredCoarseOrCut"] = inferior.into();
         }
         if !accepted.is_empty() {
             counts["accepted"] = json!(accepted);
@@ -100,6 +106,13 @@ impl fmt::Display for Booked {
             write!(
                 f,
                 ", {ignored} estimates were ignored in favour of measured values (--replace-measured books them)"
+            )?;
+        }
+        if self.inferior > 0 {
+            let inferior = thousands(self.inferior.into());
+            write!(
+                f,
+                ", {inferior} were ignored in favour of finer or more complete values"
             )?;
         }
         if self.late > 0 {
@@ -145,6 +158,7 @@ impl<'a> Booking<'a> {
         let mut planning = Planning {
             planner: Planner::new(
                 sources.files.conflicts,
+                sources.clock.clone(),
                 is_flow_given,
                 rules_in_force(session).await?,
             ),
@@ -215,6 +229,7 @@ impl<'a> Booking<'a> {
             corrected: planner.changed,
             known: planner.known,
             ignored: planner.ignored,
+            inferior: planner.inferior,
             late: sender.late,
             sealed: sender.sealed,
             accepted,
@@ -240,7 +255,7 @@ impl<'a> Booking<'a> {
         let mut ahead = planning.clone();
         planning.planner.findings = Findings::default();
         for epochs in later {
-            if self.sources.has_partial_values || self.may_replace_values(epochs).await? {
+            if self.sources.may_have_causes() || self.may_replace_values(epochs).await? {
                 let window = self.sources.load(epochs, &mut Overruled::default())?;
                 let lookup = Lookup::new(self.session, &window).await?;
                 self.plan(&lookup, &window, &mut ahead, Some(&mut shares), &Undone::All)
@@ -251,6 +266,7 @@ impl<'a> Booking<'a> {
             self.check_shares(&shares, lookup).await?;
         }
 
+        inquiries::answer_all(self.session, &mut ahead.planner.findings).await?;
         let accepted = self
             .consent
             .decide(ahead.planner.findings, self.sources, Undone::All)?;
@@ -271,17 +287,14 @@ impl<'a> Booking<'a> {
         let undone = Undone::From(self.sources.clock.moment(start));
         let changes = self.plan(lookup, window, planning, None, &undone).await?;
 
-        let findings = take(&mut planning.planner.findings);
+        let mut findings = take(&mut planning.planner.findings);
+        inquiries::answer_all(self.session, &mut findings).await?;
         let accepted = self.consent.decide(findings, self.sources, undone)?;
         Ok((changes, accepted.into_iter().map(|report| report.name).collect()))
     }
 
-    /// Whether the files' values of these epochs can meet others. If not, they needn't be read to be checked.
+    /// Whether the files' values of these epochs can meet the ledger's. If not, they needn't be read to be checked.
     async fn may_replace_values(&self, epochs: &RangeInclusive<u64>) -> Result<bool, Error> {
-        if self.sources.may_overlap {
-            return Ok(true);
-        }
-
         let epochs = Vec::from_iter(self.counts.range(epochs.clone()).map(|(epoch, _)| *epoch));
         Ok(!EpochList::read(self.session, &epochs).await?.used.is_empty())
     }
@@ -339,19 +352,25 @@ impl<'a> Booking<'a> {
         undone: &Undone,
     ) -> Result<Vec<Change<'w>>, Error> {
         let mut changes = Vec::new();
-        let nothing = Stored::default();
+        let mut ledger = Excerpt::default();
+        let mut unread = batches(&window.entries).peekable();
         for entries in batches(&window.entries) {
-            let totals = lookup.totals(entries).await?;
+            ledger.advance_to(entries[0].epoch);
+            let reach = entries[entries.len() - 1].epoch + Excerpt::REACH;
+            while let Some(next) = unread.next_if(|next| next[0].epoch <= reach) {
+                ledger.extend(lookup.totals(next).await?, self.sources.files.conflicts);
+            }
+
             for cell in entries.chunk_by(Entry::is_same_cell) {
                 let Entry { meter, epoch, .. } = cell[0];
-                let stored = totals.get(&(epoch, meter)).unwrap_or(&nothing);
+                let stored = ledger.at(epoch, meter);
                 let meter = &window.meters[meter];
                 if stored.is_empty() && lookup.sealed.contains(&epoch) {
                     planning.late_meters.add(epoch, meter);
                 }
 
                 let start = changes.len();
-                if let Err(question) = planning.planner.plan(window, cell, stored, &mut changes) {
+                if let Err(question) = planning.planner.plan(window, cell, &ledger, &mut changes) {
                     return Err(Error::Question {
                         meter: meter.clone(),
                         time: self.sources.clock.moment(epoch),

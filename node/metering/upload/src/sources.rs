@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use import::{Files, Overruled, Window};
-use meters::{Clock, Layout};
+use meters::{Clock, Fuse, Layout};
 
 use crate::Error;
 use crate::reading::read;
@@ -20,9 +20,16 @@ pub struct Sources<'a> {
     pub may_overlap: bool,
     /// Whether any value lacks some of its rows.
     pub has_partial_values: bool,
+    /// The fuse, if any value is above it.
+    pub exceeded_fuse: Option<Fuse>,
 }
 
 impl Sources<'_> {
+    /// Whether the files may have a cause even in a ledger without values.
+    pub fn may_have_causes(&self) -> bool {
+        self.may_overlap || self.has_partial_values || self.exceeded_fuse.is_some()
+    }
+
     /// The values of these epochs.
     pub fn load(&self, epochs: &RangeInclusive<u64>, overruled: &mut Overruled) -> Result<Window, Error> {
         let paths = self.files.paths;
@@ -35,6 +42,10 @@ impl Sources<'_> {
             time: self.clock.moment(namesakes.epoch),
             namesakes,
         })?;
+
+        if let Some(fuse) = self.exceeded_fuse {
+            window.find_spikes(fuse);
+        }
         Ok(window)
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use import::Counts;
-use meters::{CounterEnds, Layout, Report, Seams, Value, with_own_advice};
+use meters::{CounterEnds, Fuse, Layout, Report, Seams, Value, with_own_advice};
 use reporter::Reporter;
 
 use crate::Error;
@@ -86,7 +86,7 @@ impl Surveyor {
         let mut counts = Counts::new();
         let mut estimated = 0;
         let mut ends = Vec::new();
-        let mut review = Review::new(self.fuse);
+        let mut review = Review::new(Fuse { amperes: self.fuse });
         let reading = Reading::of(paths, &self.reporter);
         let mut names = BTreeMap::<String, usize>::new();
         for path in paths {

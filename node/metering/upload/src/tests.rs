@@ -100,6 +100,7 @@ fn files_that_differ_stop_an_import_until_the_cause_is_accepted() {
         clock: Clock::of(None),
         may_overlap: true,
         has_partial_values: false,
+        exceeded_fuse: None,
     };
     let window = sources
         .load(&(FIRST..=FIRST + 3), &mut Overruled::default())

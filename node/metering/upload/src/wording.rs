@@ -5,19 +5,36 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use causes::{Command, Remedy, Report};
-use formatting::{abridged_list, plural, thousands};
+use formatting::{abridged_list, kwh, plural, thousands};
 use import::{Cause, Extent, LabelFate, Overruled, Precedence, Reversal};
-use meters::Clock;
 use meters::overlap::Fate;
+use meters::{Clock, Flow};
 use protocol::id_text::quoted_id;
+
+use crate::remedies::Remedies;
+use crate::sources::Sources;
 
 /// The number of labels whose fates are named one by one.
 const MAX_LABELS: usize = 20;
 /// The number of meters that a cause's message names.
 const MAX_METERS: usize = 5;
 
-/// `is_listed` says whether the files are those of a community's `files`, and `import` is the running command.
-pub(crate) fn report(cause: &Cause, clock: &Clock, is_listed: bool, import: &Command) -> Report {
+/// `import` is the running command.
+pub(crate) fn reports(causes: &[Cause], sources: &Sources<'_>, import: &Command) -> Vec<Report> {
+    let remedies = Remedies::new(causes, &sources.files, import);
+    let is_listed = sources.files.entries.is_some();
+    let report = |cause| report(cause, &sources.clock, is_listed, import, &remedies);
+    causes.iter().map(report).collect()
+}
+
+/// `is_listed` says whether the files are those of a community's `files`.
+fn report(
+    cause: &Cause,
+    clock: &Clock,
+    is_listed: bool,
+    import: &Command,
+    remedies: &Remedies<'_>,
+) -> Report {
     match cause {
         Cause::UndoneCorrection {
             meter,
@@ -104,6 +121,89 @@ pub(crate) fn report(cause: &Cause, clock: &Clock, is_listed: bool, import: &Com
             Report::of(cause, message).remedy(Remedy::new(
                 "Add the missing rows, with 0 where there was no energy. If you accept the cause, they count as 0, and no bill says so",
             ))
+        }
+        Cause::CoarserValues { meter, extent, first } => {
+            let message = format!(
+                "the files have longer intervals than the ledger, and other sums, so they would flatten {} of {}, {}. In the \
+                 first such interval, the ledger has {} and the files have {}",
+                values(extent.values),
+                quoted_id(meter),
+                period(extent, clock),
+                kwh(first.ledger_wh),
+                kwh(first.files_wh)
+            );
+            Report::of(cause, message)
+                .remedy(Remedy::new(
+                    "Import a file with quarter-hours instead, or leave out those rows",
+                ))
+                .remedy(remedies.correction("If the files' sums are right, and you have nothing finer"))
+        }
+        Cause::OverwrittenMeter {
+            meter,
+            file,
+            extent,
+            sums,
+        } => {
+            let message = format!(
+                "{file} doesn't name its meter, and would change most of a day's measured values of {}: {}, {}, from {} to {}",
+                quoted_id(meter),
+                values(extent.values),
+                period(extent, clock),
+                kwh(sums.ledger_wh),
+                kwh(sums.files_wh)
+            );
+            Report::of(cause, message)
+                .remedy(remedies.further_device(file))
+                .remedy(Remedy::new(
+                    "If it is another meter's file, give that meter's id with --meter or in its layout",
+                ))
+                .remedy(remedies.correction("If it corrects those values, or they were another meter's"))
+        }
+        Cause::ImpossibleValue {
+            meter,
+            file,
+            extent,
+            largest,
+        } => {
+            let mut message = format!(
+                "{file} has {} for {} in the quarter-hour from {}, which is above the fuse, whereas its usual value is {}",
+                kwh(largest.drawn.abs()),
+                quoted_id(meter),
+                clock.moment(largest.epoch),
+                kwh(largest.usual_wh)
+            );
+            if extent.values > 1 {
+                message += &format!(
+                    ". In all, {} are that far off, {}",
+                    values(extent.values),
+                    period(extent, clock)
+                );
+            }
+            Report::of(cause, message)
+                .remedy(Remedy::new("Correct or delete those rows"))
+                .remedy(remedies.larger_fuse())
+        }
+        Cause::ReversedMeter {
+            meter,
+            file,
+            flow,
+            extent,
+        } => {
+            let (before, now) = match flow {
+                Flow::FedIn => ("only drew energy", "only feed in, also at night"),
+                Flow::Drawn => ("fed in, and drew no more than standby power", "only draw energy"),
+            };
+            let message = format!(
+                "in the week before, {} {before}, but with {file} it would {now}: {}, {}",
+                quoted_id(meter),
+                kwh(extent.watt_hours),
+                period(extent, clock)
+            );
+            Report::of(cause, message)
+                .remedy(remedies.other_direction(file, *flow))
+                .remedy(Remedy::new(
+                    "If the earlier values have the wrong direction, correct those first",
+                ))
         }
     }
 }

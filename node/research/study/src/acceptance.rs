@@ -18,7 +18,7 @@ impl MeterValues {
             .map_err(|unknown| CommunityError::about(&unknown.name, unknown.to_string()))?;
 
         let mut reports = Vec::from_iter(self.gaps.find(variants));
-        reports.extend(self.spread.as_ref().map(Finding::report));
+        reports.extend(self.findings.iter().map(Finding::report));
         let readings = spelling::check(text)?;
         if !readings.is_empty() {
             reports.push(Finding::AmbiguousNumber { readings }.report());

@@ -109,6 +109,39 @@ fn values_that_were_spread_over_days_stop_a_study() {
     assert_eq!(facts, json!({"days": {"Ben": 2}}));
 }
 
+/// The hourly readings of a roof's counter over three days, without those of these hours.
+fn roof_counter(gap: std::ops::Range<u64>) -> String {
+    let count = |hour: u64| 900_000 + 2_000 * (hour / 24 * 10 + (hour % 24).clamp(7, 17) - 7);
+    let hours = (0..=72).filter(|hour| !gap.contains(hour));
+    let rows = hours.map(|hour| format!("{},{}\n", 1_748_736_000 + hour * 3_600, count(hour)));
+    format!("time,production (Wh)\n{}", String::from_iter(rows))
+}
+
+#[test]
+fn a_counters_gap_stops_a_study_if_it_reaches_into_the_night() {
+    let layout = ", layout = { counter = true }";
+
+    let facts = home_and_roof(layout, &roof_counter(14..33)).stops("spread-values");
+    assert_eq!(facts, json!({"days": {"Ben": 1}}));
+
+    home_and_roof(layout, &roof_counter(33..39)).passes();
+}
+
+#[test]
+fn an_impossible_value_stops_a_study_and_a_large_plant_passes() {
+    let roof = hours("production");
+    let layout = ", layout = { counter = false }";
+
+    let facts = home_and_roof(layout, &roof.replacen(",300", ",4294967000", 1)).stops("impossible-value");
+    assert_eq!(json!([facts["of"], facts["values"]]), json!(["Ben", 4]));
+
+    home_and_roof(
+        layout,
+        &roof.replace(",300", ",300000").replacen(",300000", ",300", 9),
+    )
+    .passes();
+}
+
 #[test]
 fn hourly_values_pass() {
     home_and_roof("", &hours("production")).passes();

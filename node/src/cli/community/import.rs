@@ -159,6 +159,7 @@ impl CommunityImport {
             clock: Clock::of(Some(&deployment.operation.time_zone)),
             may_overlap: review.may_overlap,
             has_partial_values: review.has_partial_values,
+            exceeded_fuse: review.exceeded_fuse(),
         };
         let sealer = seal_right::sealer(session).await?;
         let sealed_before = sealed_before(sealer, now)?;

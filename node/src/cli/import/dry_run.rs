@@ -29,7 +29,7 @@ pub(super) fn run(
     json: bool,
 ) -> Result<(), Failure> {
     let mut lines = Lines::default();
-    if sources.may_overlap || sources.has_partial_values {
+    if sources.may_have_causes() {
         let ranges = import::ranges(counts);
         let mut findings = Findings::default();
         let mut overruled = Overruled::default();

@@ -11,7 +11,7 @@ use causes::Failure;
 use clap::Args;
 use formatting::thousands;
 use gridseal_client::Connector;
-use import::Files;
+use import::{Conflicts, Files};
 use ledger::Role;
 use session::Session;
 use session::{seal_right, zone};
@@ -31,8 +31,8 @@ use crate::cli::printed_commands::{Printed as _, printable_failure};
 ///
 /// The layout is detected and summarised in one line. If a file is ambiguous, the error has a draft layout to
 /// complete. Values are booked as totals: the same energy counts once under any heading, and a changed value
-/// is a correction. The command stops with exit code 1 if it would undo a correction, erase another label,
-/// choose between two files by their order, or book a quarter-hour that lacks some of its rows.
+/// is a correction. The command stops with exit code 1 if it would undo a correction, replace better values,
+/// choose between two files by their order, or book values that are incomplete, impossible or reversed.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples: gridseal import --dry-run readings.csv            summarise the file; needs no cluster
@@ -58,6 +58,10 @@ pub(super) struct Import {
     /// stay in every node's memory.
     #[arg(long, conflicts_with = "dry_run")]
     seal: bool,
+    /// The files are of this further device of their meter, such as 2 for a second inverter. Its energy is
+    /// booked in addition, under labels of its own.
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(2..), conflicts_with_all = ["clear", "dry_run", "save_layout"])]
+    device: Option<u16>,
     #[command(flatten)]
     settings: Settings,
     /// Nodes to connect to, as host:port; by default those of the cluster file.
@@ -108,7 +112,10 @@ impl Import {
             return save_layout::run(&self.files, self.settings.layout.options()?, target);
         }
 
-        let conflicts = self.settings.conflicts.get()?;
+        let conflicts = Conflicts {
+            device: self.device,
+            ..self.settings.conflicts.get()?
+        };
         let look = |preview: &mut Preview, value: &meters::Value| {
             if self.dry_run {
                 preview.add(value);
@@ -152,6 +159,7 @@ impl Import {
             clock: review.clock(),
             may_overlap: review.may_overlap,
             has_partial_values: review.has_partial_values,
+            exceeded_fuse: review.exceeded_fuse(),
         };
         let consent = &self.settings.conflicts.consent();
         if self.dry_run {

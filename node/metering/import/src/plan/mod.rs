@@ -6,13 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ledger::model::flow::Flow;
-use meters::overlap::{Amount, Channel, Comparison, Fate, Verdict, compare, precedence};
+use meters::Clock;
+use meters::overlap::{Amount, Comparison, Fate, Verdict, compare, precedence};
 
-use self::corrections::{last_amount, reversals};
-use crate::cause::Findings;
+use self::corrections::{overwrites, reversal};
 use crate::conflicts::Conflicts;
+use crate::findings::Findings;
 use crate::registers;
-use crate::stored::{Stored, Total};
+use crate::resolution::Comparer;
+use crate::stored::{Excerpt, Stored, Total};
 use crate::window::{Entry, Window};
 
 /// One total to send.
@@ -87,12 +89,12 @@ pub struct LabelFate {
 #[derive(Clone)]
 pub struct Planner<'a> {
     conflicts: &'a Conflicts,
+    /// The clock that tells the files' days and nights.
+    clock: Clock,
     /// Whether the direction comes from an option, so that one label may be used for both.
     is_flow_given: bool,
     /// Whether to mark values as their meters' own flow.
     pub marks_flows: bool,
-    /// The labels met in the ledger.
-    channels: BTreeMap<String, Channel>,
     /// What becomes of the values under other labels.
     pub fates: BTreeMap<(Fate, Arc<str>), LabelFate>,
     /// The meters that had other values than the files, or values under other labels.
@@ -107,20 +109,22 @@ pub struct Planner<'a> {
     pub known: u64,
     /// Values that were left out, so that no estimate replaces a measured value.
     pub ignored: u64,
+    /// Values that were left out, because they tell less than the ledger's: those of hours, and cut ones.
+    pub inferior: u64,
 }
 
 impl<'a> Planner<'a> {
     /// `rules` is the version in force in the cluster.
-    pub fn new(conflicts: &'a Conflicts, is_flow_given: bool, rules: u32) -> Self {
+    pub fn new(conflicts: &'a Conflicts, clock: Clock, is_flow_given: bool, rules: u32) -> Self {
         let keeps_readings = conflicts
             .keep_label
             .iter()
             .any(|label| registers::is_their_label(label));
         Self {
             conflicts,
+            clock,
             is_flow_given,
             marks_flows: rules >= 5 && !keeps_readings,
-            channels: BTreeMap::new(),
             fates: BTreeMap::new(),
             differing: BTreeSet::new(),
             findings: Findings::default(),
@@ -128,10 +132,12 @@ impl<'a> Planner<'a> {
             changed: 0,
             known: 0,
             ignored: 0,
+            inferior: 0,
         }
     }
 
-    /// Appends the changes for the values of one meter and epoch. Epochs must come in order.
+    /// Appends the changes for the values of one meter and epoch. Epochs must come in order. `ledger` must
+    /// have all of the window's cells within its reach.
     ///
     /// # Errors
     /// If the user must say what a stored total is.
@@ -139,15 +145,16 @@ impl<'a> Planner<'a> {
         &mut self,
         window: &Window,
         cell: &'w [Entry],
-        stored: &Stored,
+        ledger: &Excerpt,
         changes: &mut Vec<Change<'w>>,
     ) -> Result<(), Question> {
+        let stored = ledger.at(cell[0].epoch, cell[0].meter);
         let start = changes.len();
-        let mut confirmed = self.plan_values(window, cell, stored, changes)?;
-        self.confirm_cleared(window, cell, stored, &mut confirmed);
+        let mut confirmed = self.plan_values(window, cell, ledger, changes)?;
+        self.confirm_cleared(window, cell, ledger, &mut confirmed);
 
         let meter = &window.meters[cell[0].meter];
-        self.find_causes(window, cell, stored, &changes[start..]);
+        self.find_causes(window, cell, ledger, &changes[start..]);
         if self.differs(window, cell, stored, &changes[start..]) {
             self.differing.insert(Arc::clone(meter));
         }
@@ -176,13 +183,16 @@ impl<'a> Planner<'a> {
 
     /// Records the values of one meter and epoch that these changes book in part, or drop or replace without
     /// a reason.
-    fn find_causes(&mut self, window: &Window, cell: &[Entry], stored: &Stored, changes: &[Change<'_>]) {
+    fn find_causes(&mut self, window: &Window, cell: &[Entry], ledger: &Excerpt, changes: &[Change<'_>]) {
+        let stored = ledger.at(cell[0].epoch, cell[0].meter);
+
         // A value that the ledger has already was accepted, and stops no later import of its file.
-        for change in changes {
-            if change.clear.is_none() && change.entry.is_partial {
-                self.findings.add_partial(window, change.entry);
-            }
+        for change in changes.iter().filter(|change| change.clear.is_none()) {
+            self.findings.add_booked(window, change.entry);
         }
+        self.findings
+            .turns
+            .add(window, cell, stored, changes, &self.clock);
         for displaced in window.displaced(&cell[0]) {
             if !was_superseded(window, &displaced.entry, stored, changes) {
                 self.findings.add_displaced(window, displaced, self.conflicts);
@@ -192,23 +202,46 @@ impl<'a> Planner<'a> {
             return;
         }
 
-        for reversal in reversals(window, changes, stored, &self.channels, self.conflicts) {
-            self.findings
-                .add_reversal(&window.meters[cell[0].meter], reversal);
+        if changes.iter().any(|change| change.drawn() != change.old) {
+            self.judge_replacements(window, ledger, changes);
         }
         for total in &stored.totals {
             let is_erased = changes
                 .iter()
                 .any(|change| change.clear.as_deref() == Some(&total.label));
-            if is_erased && !self.may_erase(window, cell, stored, total) {
+            if is_erased && !self.may_erase(window, cell, ledger, total) {
                 self.findings.add_erased(window, &cell[0], total);
             }
         }
     }
 
+    /// Records the changes of one meter and epoch that put worse or unlikely values over the ledger's.
+    fn judge_replacements(&mut self, window: &Window, ledger: &Excerpt, changes: &[Change<'_>]) {
+        let Entry { meter, epoch, .. } = *changes[0].entry;
+        let stored = ledger.at(epoch, meter);
+        let comparer = Comparer { window, ledger };
+
+        for change in changes.iter().filter(|change| change.clear.is_none()) {
+            let entry = change.entry;
+            if comparer.is_refinement(entry) {
+                continue;
+            }
+
+            if let Some(sums) = comparer.flattened(entry) {
+                self.findings.add_coarser(window, entry, sums);
+            }
+            if let Some(reversal) = reversal(window, change, changes, ledger, self.conflicts) {
+                self.findings.add_reversal(&window.meters[meter], reversal);
+            } else if overwrites(window, change, stored, self.conflicts) {
+                self.findings.overwrites.add(window, change, &self.clock);
+            }
+        }
+    }
+
     /// Whether a total under another label is known to give way to the files' values.
-    fn may_erase(&self, window: &Window, cell: &[Entry], stored: &Stored, total: &Total) -> bool {
-        let amount = last_amount(total, &self.channels);
+    fn may_erase(&self, window: &Window, cell: &[Entry], ledger: &Excerpt, total: &Total) -> bool {
+        let stored = ledger.at(cell[0].epoch, cell[0].meter);
+        let amount = ledger.last_amount(total);
         let mut rivals = cell.iter().filter(|entry| window.amount(entry).overlaps(&amount));
         let is_outranked = if stored.estimates.has(&total.label) {
             rivals.all(|entry| !entry.estimated)
@@ -226,13 +259,14 @@ impl<'a> Planner<'a> {
     /// Decides which cleared totals under other labels are among the `confirmed` places: those that a
     /// measured value could replace. Otherwise a new heading would leave the epoch estimated for ever, or one
     /// register's file would declare another to be 0.
-    fn confirm_cleared(&self, window: &Window, cell: &[Entry], stored: &Stored, confirmed: &mut Vec<usize>) {
+    fn confirm_cleared(&self, window: &Window, cell: &[Entry], ledger: &Excerpt, confirmed: &mut Vec<usize>) {
+        let stored = ledger.at(cell[0].epoch, cell[0].meter);
         for (place, total) in stored.totals.iter().enumerate() {
             if !stored.is_cleared(total) || has_label(window, cell, &total.label) {
                 continue;
             }
 
-            let cleared = last_amount(total, &self.channels);
+            let cleared = ledger.last_amount(total);
             let is_named = self.conflicts.replace_label.contains(&total.label);
             let mut values = cell.iter().zip(window.amounts(cell));
             confirmed.retain(|other| *other != place);
@@ -247,7 +281,7 @@ impl<'a> Planner<'a> {
     fn differs(&self, window: &Window, cell: &[Entry], stored: &Stored, changes: &[Change<'_>]) -> bool {
         stored.totals.iter().any(|total| {
             let is_live = total.is_forwarded || registers::is_their_label(&total.label);
-            if is_live || stored.is_cleared(total) || self.conflicts.keep_label.contains(&total.label) {
+            if is_live || stored.is_cleared(total) || self.conflicts.is_separate(&total.label) {
                 return false;
             }
             let is_changed = changes
@@ -291,11 +325,12 @@ impl<'a> Planner<'a> {
         &mut self,
         window: &Window,
         cell: &'w [Entry],
-        stored @ Stored {
-            totals, estimates, ..
-        }: &Stored,
+        ledger: &Excerpt,
         changes: &mut Vec<Change<'w>>,
     ) -> Result<Vec<usize>, Question> {
+        let stored @ Stored {
+            totals, estimates, ..
+        } = ledger.at(cell[0].epoch, cell[0].meter);
         if totals.is_empty() {
             self.new += cell.len() as u64;
             changes.extend(cell.iter().map(|entry| Change {
@@ -306,21 +341,14 @@ impl<'a> Planner<'a> {
             }));
             return Ok(Vec::new());
         }
-        for Total { label, .. } in totals {
-            if !self.channels.contains_key(label) {
-                let mut channel = Channel::labelled(label);
-                channel.is_separate = self.conflicts.keep_label.contains(label);
-                self.channels.insert(label.clone(), channel);
-            }
-        }
         let amount = |total: &Total| Amount {
-            channel: &self.channels[&total.label],
+            channel: ledger.channel(total),
             drawn: total.drawn,
         };
         let known = totals.iter().map(amount).collect::<Vec<_>>();
         let new = window.amounts(cell);
         let is_estimate = |place: usize| estimates.has(&totals[place].label);
-        let yields = precedence::yielding(&known, &new, |place, own| {
+        let mut yields = precedence::yielding(&known, &new, |place, own| {
             // A 0 beside an estimate is what remains of a replaced value.
             let is_cleared = || {
                 known[place].drawn == 0
@@ -328,10 +356,24 @@ impl<'a> Planner<'a> {
             };
             cell[own].estimated && !self.conflicts.replace_measured && !is_estimate(place) && !is_cleared()
         });
+        self.ignored += yields.iter().filter(|yields| **yields).count() as u64;
+
+        let comparer = Comparer { window, ledger };
+        let is_part = precedence::yielding(&known, &new, |place, own| {
+            cell[own].is_cut && known[place].drawn.abs() > cell[own].drawn.abs()
+        });
+        for (own, entry) in cell.iter().enumerate() {
+            let is_stored = |other: &Amount| other.has_label_of(&new[own]) && other.drawn == entry.drawn;
+            if !yields[own] && !known.iter().any(is_stored) && (is_part[own] || comparer.is_outranked(entry))
+            {
+                yields[own] = true;
+                self.inferior += 1;
+            }
+        }
+
         let taken = cell.iter().zip(&new).zip(&yields).filter(|(_, yields)| !**yields);
         let (cell, new): (Vec<&Entry>, Vec<Amount>) =
             taken.map(|((entry, amount), _)| (entry, *amount)).unzip();
-        self.ignored += (yields.len() - cell.len()) as u64;
         let mut comparison = compare(&known, &new);
         keep_opposed(&known, &new, &mut comparison);
 

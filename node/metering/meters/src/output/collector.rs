@@ -1,6 +1,7 @@
 //! Sums amounts over arbitrary intervals into one value per quarter-hour.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use formatting::counted;
 use jiff::tz::TimeZone;
@@ -13,6 +14,7 @@ use crate::base::step::SHORTEST_DAY;
 use crate::output::Value;
 use crate::output::coverage::{Epochs, Way};
 use crate::output::grid::Grid;
+use crate::output::interval::Interval;
 use crate::output::repeats::Repeats;
 use crate::output::report::Report;
 use crate::output::rounding::Rounding;
@@ -58,6 +60,10 @@ struct Series {
     spread: Epochs,
     /// The epochs that lack some of their rows.
     partial: Epochs,
+    /// The epochs of its first amount.
+    opening: Range<i64>,
+    /// Whether its last amount has been added.
+    has_ended: bool,
     totals: Totals,
 }
 
@@ -80,6 +86,7 @@ struct Open {
     /// How much of the epoch the amounts cover.
     seconds: i64,
     estimated: bool,
+    interval: Interval,
     line: u64,
 }
 
@@ -149,6 +156,8 @@ impl<'a> Collector<'a> {
                     label: label.into(),
                     estimated: false,
                     is_partial: false,
+                    is_cut: false,
+                    interval: Interval::default(),
                     line: 0,
                 },
                 meter_number: *self.meters.entry(meter.to_owned()).or_insert(next_meter),
@@ -159,6 +168,8 @@ impl<'a> Collector<'a> {
                 seen: Epochs::default(),
                 spread: Epochs::default(),
                 partial: Epochs::default(),
+                opening: 0..0,
+                has_ended: false,
                 totals: Totals::default(),
             });
         }
@@ -192,6 +203,7 @@ impl<'a> Collector<'a> {
                     amount,
                     seconds: EPOCH_SECONDS,
                     estimated,
+                    interval: Interval::default(),
                     line,
                 },
             );
@@ -243,6 +255,9 @@ impl<'a> Collector<'a> {
         if let Some(epoch) = closed.or(overlaps.then_some(first)) {
             return Err(Conflict { epoch });
         }
+        if series.opening.is_empty() {
+            series.opening = first..last + 1;
+        }
         series.last = (start, end);
         series.starts = (series.starts.0.min(start), series.starts.1.max(start));
         series.totals.exact.0 += amount.0;
@@ -273,6 +288,7 @@ impl<'a> Collector<'a> {
                         amount,
                         seconds: 0,
                         estimated,
+                        interval: Interval::default(),
                         line,
                     },
                 );
@@ -283,6 +299,11 @@ impl<'a> Collector<'a> {
             open.amount.0 += part.0;
             open.seconds += end.min(epoch_end) - start.max(epoch_start);
             open.estimated |= estimated;
+            if end - start > EPOCH_SECONDS
+                && let Some(interval) = Interval::within(epoch, (start, end))
+            {
+                open.interval = interval;
+            }
         }
         Ok(())
     }
@@ -309,6 +330,7 @@ impl<'a> Collector<'a> {
                     amount: quarter.energy,
                     seconds: EPOCH_SECONDS,
                     estimated: quarter.estimated,
+                    interval: Interval::default(),
                     line: quarter.line,
                 });
                 own.last = quarter.span();
@@ -371,6 +393,7 @@ impl<'a> Collector<'a> {
         }
         let mut meters = std::collections::BTreeSet::new();
         for mut series in self.series {
+            series.has_ended = true;
             series.open.extend(series.sole.take());
             series.close(self.sink, &mut self.rounding, |_| true);
             let Some((first, last)) = series.seen.range() else {
@@ -451,8 +474,11 @@ impl Series {
         value.epoch = open.epoch.unsigned_abs();
         value.drawn = drawn;
         value.estimated = open.estimated;
+        value.interval = open.interval;
         // A later row or another column may have filled the gap.
-        value.is_partial = open.seconds < EPOCH_SECONDS && self.partial.has(open.epoch);
+        let is_short = open.seconds < EPOCH_SECONDS;
+        value.is_partial = is_short && self.partial.has(open.epoch);
+        value.is_cut = is_short && (self.has_ended || self.opening.contains(&open.epoch));
         value.line = open.line;
         sink(value);
     }

@@ -5,6 +5,7 @@ pub(crate) mod balance;
 pub(crate) mod collector;
 pub(crate) mod coverage;
 pub(crate) mod grid;
+pub(crate) mod interval;
 pub(crate) mod issued;
 pub(crate) mod outline;
 pub(crate) mod repeats;
@@ -15,6 +16,8 @@ mod summary;
 pub(crate) mod summer_time;
 
 use std::sync::Arc;
+
+use self::interval::Interval;
 
 /// What a meter counted in one quarter-hour.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
@@ -34,6 +37,12 @@ pub struct Value {
     /// Whether rows are missing within its quarter-hour, so that it may be too small.
     #[serde(skip)]
     pub is_partial: bool,
+    /// Whether its series begins or ends within its quarter-hour, so that it may be too small.
+    #[serde(skip)]
+    pub is_cut: bool,
+    /// The quarter-hours with which it shares a measured reading.
+    #[serde(skip)]
+    pub interval: Interval,
     /// Its first line in the file.
     #[serde(skip)]
     pub line: u64,

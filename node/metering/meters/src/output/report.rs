@@ -30,6 +30,8 @@ pub struct Report {
     pub meters: u64,
     /// What a meter is called that the file has no id of: as the file.
     pub called: Option<String>,
+    /// The meters that only an option or a layout names, and neither the file's content nor its name.
+    pub assigned: BTreeSet<String>,
     /// Values, one a quarter-hour and label.
     pub values: u64,
     /// How many of them were not measured so.

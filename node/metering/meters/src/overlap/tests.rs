@@ -15,6 +15,8 @@ fn file(rows: &[Row], is_rounded: bool) -> Vec<Channel> {
             drawn: *drawn,
             estimated: false,
             is_partial: false,
+            is_cut: false,
+            interval: crate::Interval::default(),
             line: 0,
         });
     }

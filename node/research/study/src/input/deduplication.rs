@@ -1,7 +1,7 @@
 //! Merges each meter's values across files: duplicates count once, and differing values are ranked as
 //! `community import` does.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,6 +17,8 @@ const MISSING: i32 = i32::MIN;
 const LARGEST: i64 = 2_000_000_000;
 /// Quarter-hours in a page of a series.
 const PAGE: usize = 64;
+/// Quarter-hours in a day.
+const DAY: u64 = 96;
 /// Values that are stored at once.
 const BATCH: usize = 512;
 
@@ -247,11 +249,15 @@ impl Source {
         !self.is_zero || all.iter().any(corrects)
     }
 
+    fn is_estimate(&self, epoch: u64) -> bool {
+        let bits = self.estimated.get(&(epoch / PAGE as u64)).unwrap_or(&0);
+        bits >> (epoch % PAGE as u64) & 1 == 1
+    }
+
     fn at(&self, epoch: u64, drawn: i32) -> Held<'_> {
         let Channel { meter, label, .. } = &self.channel;
-        let bits = self.estimated.get(&(epoch / PAGE as u64)).unwrap_or(&0);
         let standing = Standing {
-            estimated: bits >> (epoch % PAGE as u64) & 1 == 1,
+            estimated: self.is_estimate(epoch),
             issued: self.origin.report.issued(meter, label, epoch).unwrap_or(0),
         };
         Held {
@@ -358,6 +364,36 @@ impl Deduplicator {
             first: epochs.start,
             energy_wh,
         }
+    }
+
+    /// The number of these epochs that lie in a gap whose estimates let the meter feed in at night.
+    pub(crate) fn spread_into_nights(&self, meter: &str, epochs: &Range<u64>) -> u64 {
+        let sources = self.meters.get(meter).map_or(&[][..], Vec::as_slice);
+        if sources.iter().all(|source| source.estimated.is_empty()) {
+            return 0;
+        }
+
+        // Another file's measured value replaces an estimate, even if it is 0.
+        let mut estimated = BTreeSet::new();
+        let mut measured = BTreeSet::new();
+        for source in sources
+            .iter()
+            .filter(|source| source.channel.measures(0, Flow::FedIn))
+        {
+            for (epoch, drawn) in source.series.values().filter(|(epoch, _)| epochs.contains(epoch)) {
+                if !source.is_estimate(epoch) {
+                    measured.insert(epoch);
+                } else if drawn < 0 {
+                    estimated.insert(epoch);
+                }
+            }
+        }
+
+        let unmeasured = Vec::from_iter(estimated.difference(&measured).copied());
+        let runs = unmeasured.chunk_by(|one, next| one + 1 == *next);
+        let gaps = Vec::from_iter(runs.map(|run| run[0]..run[0] + run.len() as u64));
+        let spread = nights::spread_into_nights(&self.feed_ins(meter, epochs), &gaps, epochs, DAY);
+        spread.iter().map(|gap| gap.end - gap.start).sum()
     }
 
     /// Moves these meters into a deduplicator of their own, for another thread to drain.

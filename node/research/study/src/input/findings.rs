@@ -4,13 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use causes::{Cause, Remedy, Report};
-use formatting::abridged_list;
+use formatting::{abridged_list, counted, kwh};
+use meters::{Clock, Spike};
 use serde::Serialize;
 
 use crate::input::gaps::MISSING_VALUES;
 use crate::input::quantity::SUSPECT_PRICE_RATIO;
 
 const SPREAD_VALUES: &str = "spread-values";
+const IMPOSSIBLE_VALUE: &str = "impossible-value";
 const AMBIGUOUS_NUMBER: &str = "ambiguous-number";
 const SUSPECT_PRICE: &str = "suspect-price";
 const STALE_TRADES: &str = "stale-trades";
@@ -21,6 +23,7 @@ const MAX_NAMED: usize = 20;
 pub const CAUSES: &[&str] = &[
     MISSING_VALUES,
     SPREAD_VALUES,
+    IMPOSSIBLE_VALUE,
     AMBIGUOUS_NUMBER,
     SUSPECT_PRICE,
     STALE_TRADES,
@@ -60,6 +63,16 @@ pub(crate) enum Finding {
         /// By member: the days over which its values were spread.
         days: BTreeMap<String, u64>,
     },
+    ImpossibleValue {
+        /// The member, or the meter if files are read without a community.
+        of: String,
+        /// The number of such values.
+        values: usize,
+        largest: Spike,
+        /// When that was, by the community's clock.
+        #[serde(skip)]
+        time: String,
+    },
     AmbiguousNumber {
         readings: BTreeSet<String>,
     },
@@ -79,6 +92,7 @@ impl Cause for Finding {
     fn name(&self) -> &'static str {
         match self {
             Self::SpreadValues { .. } => SPREAD_VALUES,
+            Self::ImpossibleValue { .. } => IMPOSSIBLE_VALUE,
             Self::AmbiguousNumber { .. } => AMBIGUOUS_NUMBER,
             Self::SuspectPrice { .. } => SUSPECT_PRICE,
             Self::StaleTrades { .. } => STALE_TRADES,
@@ -87,7 +101,8 @@ impl Cause for Finding {
 }
 
 impl Finding {
-    /// Finds the members or meters that have quarter-hours whose values were spread over a day or more.
+    /// Finds the members or meters that have quarter-hours whose values were spread over a day or more, or
+    /// into a plant's night.
     pub(crate) fn of_spreading<'a>(quarters: impl Iterator<Item = (&'a str, u64)>) -> Option<Self> {
         let mut days = BTreeMap::new();
         for (name, count) in quarters.filter(|(_, count)| *count > 0) {
@@ -95,6 +110,17 @@ impl Finding {
             days.insert(name.to_owned(), ((count + 48) / 96).max(1));
         }
         (!days.is_empty()).then_some(Self::SpreadValues { days })
+    }
+
+    /// The finding of a member's or a meter's impossible values, if it has any.
+    pub(crate) fn of_spikes(name: &str, spikes: &[Spike], clock: &Clock) -> Option<Self> {
+        let largest = *spikes.iter().max_by_key(|spike| spike.drawn.abs())?;
+        Some(Self::ImpossibleValue {
+            of: name.to_owned(),
+            values: spikes.len(),
+            largest,
+            time: clock.moment(largest.epoch),
+        })
     }
 
     pub(crate) fn report(&self) -> Report {
@@ -105,11 +131,28 @@ impl Finding {
                     _ => format!("{name} ({days} days)"),
                 });
                 let message = format!(
-                    "values of {} were spread evenly over a day or more, so trades and savings may be far off: a solar roof then \
-                     feeds in all night",
+                    "values of {} were spread evenly over a day or more, or into a plant's night, so trades and savings may \
+                     be far off: a solar roof then feeds in at night",
                     abridged_list(affected, MAX_NAMED)
                 );
                 (message, "Use files with hours or quarter-hours")
+            }
+            Self::ImpossibleValue {
+                of,
+                values,
+                largest,
+                time,
+            } => {
+                let message = format!(
+                    "{of} has {} above a household's fuse and far above its usual {}: up to {} in the quarter-hour from {time}",
+                    counted(*values as u64, "value"),
+                    kwh(largest.usual_wh),
+                    kwh(largest.drawn.abs())
+                );
+                (
+                    message,
+                    "Correct those rows, or make a file with the right values the last entry of `files`",
+                )
             }
             Self::AmbiguousNumber { readings } => (
                 Vec::from_iter(readings.iter().map(String::as_str)).join("; "),

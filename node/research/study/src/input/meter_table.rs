@@ -102,7 +102,12 @@ impl MeterTable {
         limits::check_span(&period, covered.meters().count(), &clock)?;
         let mut table = Self::default();
         let mut missing = std::mem::take(&mut files.gaps.partial);
+        let mut findings = Vec::new();
+        let mut spread = Vec::new();
         for id in covered.meters() {
+            let at_night = readings.spread_into_nights(id, &period);
+            spread.push((&**id, covered.spread(id, &period).max(at_night)));
+
             let step = |epoch: u64| (epoch - period.start) as usize;
             let mut rows = vec![Some([0, 0]); step(period.end)];
             for gaps in covered.gaps(id, &period) {
@@ -117,14 +122,22 @@ impl MeterTable {
             let added = readings.drain(id, add);
             added.map_err(|found| meter_values::conflict_error(&found, &names, &clock))?;
             table.push(id, period.start, &rows);
+
+            let flows = period.clone().zip(rows.iter().map(|row| row.unwrap_or_default()));
+            let values = flows.flat_map(|(epoch, [used, made])| [(epoch, used), (epoch, -made)]);
+            findings.extend(Finding::of_spikes(
+                id,
+                &meters::Fuse::DEFAULT.spikes(values),
+                &clock,
+            ));
         }
         files.missing = abbreviated(missing);
         files.add_warnings(&readings.overruled.lines(&names));
 
         let mut warnings = files.warnings();
-        let quarters = covered.meters().map(|id| (&**id, covered.spread(id, &period)));
-        if let Some(spread) = Finding::of_spreading(quarters) {
-            let warning = spread.report().in_one_line().text;
+        findings.extend(Finding::of_spreading(spread.into_iter()));
+        for finding in findings {
+            let warning = finding.report().in_one_line().text;
             files.notes.push(format!("warning: {warning}"));
             warnings.push(warning);
         }

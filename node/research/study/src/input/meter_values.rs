@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use formatting::abridged_list;
 use formatting::name::Spellings;
-use meters::{Clock, CounterEnds, Coverage, Seams};
+use meters::{Clock, CounterEnds, Coverage, Fuse, Seams, Spike};
 
 use crate::input::community::Community;
 use crate::input::community::assignment::{Assignment, meters_of};
@@ -41,8 +41,8 @@ struct Column {
 pub struct MeterValues {
     columns: Vec<Column>,
     pub(crate) served: ServedMeters,
-    /// The members whose values were spread over days.
-    pub(crate) spread: Option<Finding>,
+    /// The members whose values were spread over days, or are impossible.
+    pub(crate) findings: Vec<Finding>,
     /// The price and CO2 series, by name.
     pub(crate) series: BTreeMap<String, Series>,
     /// The batteries' schedule files.
@@ -73,6 +73,18 @@ impl Column {
             first: epochs.start,
             flows: vec![(0, 0); usize::try_from(epochs.end - epochs.start).unwrap_or(usize::MAX)],
         }
+    }
+
+    fn spikes(&self) -> Vec<Spike> {
+        let peak_wh = self.flows.iter().map(|(used, made)| *used.max(made)).max();
+        if u64::from(peak_wh.unwrap_or(0)) <= Fuse::DEFAULT.max_wh() {
+            return Vec::new();
+        }
+
+        let flows = (self.first..).zip(&self.flows);
+        let values =
+            flows.flat_map(|(epoch, (used, made))| [(epoch, i64::from(*used)), (epoch, -i64::from(*made))]);
+        Fuse::DEFAULT.spikes(values)
     }
 
     fn add(&mut self, epoch: u64, drawn: i64) {
@@ -169,6 +181,15 @@ impl MeterValues {
         }
         values.missing = values.gaps.lines(&clock);
 
+        let mut spread = Vec::new();
+        for meters in &assignment.meters {
+            let counts = meters.iter().map(|(meter, epochs)| {
+                let at_night = readings.spread_into_nights(meter, epochs);
+                covered.spread(meter, epochs).max(at_night)
+            });
+            spread.push(counts.max().unwrap_or(0));
+        }
+
         let overruled = readings.overruled.clone();
         values.columns =
             columns(&assignment, readings).map_err(|found| conflict_error(&found, &names, &clock))?;
@@ -191,16 +212,18 @@ impl MeterValues {
         }
         values.load_series(community, folder)?;
 
-        let mut spread = Vec::new();
-        for meters in &assignment.meters {
-            let counts = meters.iter().map(|(meter, epochs)| covered.spread(meter, epochs));
-            spread.push(counts.max().unwrap_or(0));
-        }
         for (meter, member) in &served {
             spread[*member] = spread[*member].max(covered.spread(meter, &values.epochs()));
         }
         let names = community.member.iter().map(|member| member.name.as_str());
-        values.spread = Finding::of_spreading(names.zip(spread));
+        values
+            .findings
+            .extend(Finding::of_spreading(names.clone().zip(spread)));
+        for (name, column) in names.zip(&values.columns) {
+            values
+                .findings
+                .extend(Finding::of_spikes(name, &column.spikes(), &clock));
+        }
         Ok(values)
     }
 

@@ -54,6 +54,7 @@ impl ConflictOptions {
             replace_measured: self.replace_measured,
             keep_label: self.keep_label.clone(),
             replace_label: self.replace_label.clone(),
+            device: None,
         })
     }
 }

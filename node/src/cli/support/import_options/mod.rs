@@ -15,8 +15,9 @@ pub(in crate::cli) struct Settings {
     /// Skip invalid rows instead of refusing the file.
     #[arg(long)]
     skip_bad: bool,
-    /// Warn of values above the capacity of a three-phase connection with this fuse. They are still booked.
-    #[arg(long, value_name = "AMPERES", default_value_t = 63, value_parser = clap::value_parser!(u32).range(1..))]
+    /// Warn of values above the capacity of a three-phase connection with this fuse, and stop at those that
+    /// are also far above their meter's other values.
+    #[arg(long, value_name = "AMPERES", default_value_t = meters::Fuse::DEFAULT.amperes, value_parser = clap::value_parser!(u32).range(1..))]
     fuse: u32,
     #[command(flatten)]
     pub(in crate::cli) conflicts: ConflictOptions,

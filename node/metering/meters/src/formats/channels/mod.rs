@@ -151,8 +151,15 @@ impl<'a> Channels<'a> {
 
     /// The meter's id where the file has none.
     pub(crate) fn unnamed_meter(&mut self, file: &str) -> String {
-        let stem = || self.report.called.insert(crate::base::text::stem(file)).clone();
-        self.options.meter.clone().unwrap_or_else(stem)
+        let stem = crate::base::text::stem(file);
+        let Some(meter) = &self.options.meter else {
+            return self.report.called.insert(stem).clone();
+        };
+
+        if *meter != stem {
+            self.report.assigned.insert(meter.clone());
+        }
+        meter.clone()
     }
 
     /// A register whose name the layout's `registers` may list. `default` is the format's own reading of it:

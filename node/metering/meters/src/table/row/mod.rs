@@ -4,6 +4,7 @@
 //! register, whose [`direction`] is decided at its first value. [`run`] and [`regular`] are the fast path for
 //! plain rows.
 
+mod assigned;
 mod cells;
 mod direction;
 mod place;
@@ -56,7 +57,8 @@ impl RowReader {
         table: usize,
     ) -> Self {
         let meter = options.meter.as_deref().or(title.meter.as_deref());
-        let places = Places::new(table, meter, name, options.lists_values());
+        let mut places = Places::new(table, meter, name, options.lists_values());
+        places.assigned = assigned::meters(options, header, title, name);
         Self {
             cells: Cells::new(&layout, header, places, options.unit),
             fill: layout.fill.clone(),

@@ -1,6 +1,6 @@
 //! Assigns values to registers, and checks the inferred direction and counter mode against them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::direction::{self, Direction, Shape};
 use crate::base::advice::Advice;
@@ -175,6 +175,8 @@ pub(super) struct Places {
     meter: String,
     /// Whether that is only the file's name.
     is_after_file: bool,
+    /// The meters that only the user has named, unless the rows do too.
+    pub(super) assigned: BTreeSet<String>,
     /// Whether the user has listed the columns of values.
     is_listed: bool,
     /// By the cells that tell rows apart.
@@ -197,6 +199,7 @@ impl Places {
             table,
             meter: meter.map_or_else(|| crate::base::text::stem(file), str::to_owned),
             is_after_file: meter.is_none(),
+            assigned: BTreeSet::new(),
             is_listed,
             keys: BTreeMap::new(),
             key: String::new(),
@@ -334,6 +337,9 @@ impl Places {
         let meter = own_meter.unwrap_or(&self.meter);
         if own_meter.is_none() && self.is_after_file {
             out.report.called = Some(meter.clone());
+        }
+        if row.meter.is_empty() && self.assigned.contains(meter) {
+            out.report.assigned.insert(meter.clone());
         }
         let name = [of_row.label, heading, "the table"]
             .into_iter()

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use causes::Cause as _;
-use meters::{Report, Value};
+use meters::{Clock, Interval, Report, Value};
 
-use crate::{Cause, Conflicts, Extent, Files, Overruled, Planner, Reversal, Stored, clearing};
+use crate::{Cause, Conflicts, Excerpt, Extent, Files, Overruled, Planner, Reversal, Stored, clearing};
 
 const EPOCH: u64 = 7;
 const UNDONE: &[&str] = &["undone-correction"];
@@ -78,6 +78,8 @@ impl Ledger {
                 drawn: file.drawn,
                 estimated: file.is_estimate,
                 is_partial: false,
+                is_cut: false,
+                interval: Interval::default(),
                 line: 0,
             });
 
@@ -90,10 +92,12 @@ impl Ledger {
             .merge(&mut window, &mut Overruled::new())
             .expect("different names");
 
-        let mut planner = Planner::new(&self.conflicts, false, 5);
+        let mut planner = Planner::new(&self.conflicts, Clock::of(None), false, 5);
+        let mut excerpt = Excerpt::default();
+        excerpt.extend([((EPOCH, 0), self.stored.clone())], &self.conflicts);
         let mut changes = Vec::new();
         planner
-            .plan(&window, &window.entries, &self.stored, &mut changes)
+            .plan(&window, &window.entries, &excerpt, &mut changes)
             .expect("no question");
         let causes = planner.findings.into_causes(&paths);
         if causes.is_empty() {
