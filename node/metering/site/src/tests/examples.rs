@@ -162,13 +162,13 @@ fn a_renamed_register_does_not_book_its_energy_again() {
 
 #[test]
 fn a_start_with_a_stale_clock_keeps_the_energy_of_the_outage() {
-    for stale_ms in [START + EPOCH + MINUTE, 0] {
+    for (stale_ms, booked_wh) in [(START + EPOCH + MINUTE, 146), (0, 100)] {
         let mut rig = Rig::with(&[(0, 1_000), (EPOCH, 1_100)]);
         rig.restart();
         for n in 0..=60 {
             rig.site.record(0, 9_000 + n, When::Now, stale_ms + n * MINUTE);
         }
-        assert_eq!(rig.sum(), 160);
+        assert_eq!(rig.sum(), booked_wh, "the epoch of the apparent jump has no total");
         let boot_ms = START + 20 * EPOCH;
         assert!(
             rig.site

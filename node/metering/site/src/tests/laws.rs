@@ -78,6 +78,18 @@ fn advance(series: &[(i64, i64)]) -> i64 {
     series[series.len() - 1].1 - series[0].1
 }
 
+/// The booked energy, together with that of the epochs which got no total because of the step to the reading
+/// `at`. No other epoch may lack its total.
+fn sum_with_incomplete(rig: &mut Rig, series: &[(i64, i64)], at: usize) -> i64 {
+    let booked = rig.totals();
+    let at_step = [series[at - 1].0 / EPOCH, (series[at].0 - 1) / EPOCH];
+    let is_incomplete = |epoch: i64| at_step.contains(&epoch) && booked.iter().all(|total| total.0 != epoch);
+
+    let stretches = [&series[..at], &series[at..]].map(|stretch| Rig::with(stretch).totals());
+    let left_out = stretches.iter().flatten().filter(|total| is_incomplete(total.0));
+    booked.iter().chain(left_out).map(|total| total.1).sum()
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: test_size::quick_or_full(24, 256), rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
@@ -126,7 +138,8 @@ proptest! {
         let (fault, event) = if restarts { (Fault::Restart, Event::Restarted) } else { (Fault::Jump, Event::Jumped) };
         fault.apply(&mut series[at..], 0);
         let mut rig = Rig::with(&series);
-        prop_assert_eq!((rig.sum(), rig.events()), (advance(&series[..at]) + advance(&series[at..]), vec![event]));
+        let sum = sum_with_incomplete(&mut rig, &series, at);
+        prop_assert_eq!((sum, rig.events()), (advance(&series[..at]) + advance(&series[at..]), vec![event]));
     }
 
     #[test]
@@ -135,7 +148,7 @@ proptest! {
         let length = 1 + length.index(series.len() - at - 1);
         Fault::FalseZero.apply(&mut series[at..], length);
         let mut rig = Rig::with(&series[..at + length]);
-        prop_assert_eq!(rig.sum(), advance(&series[..at]));
+        prop_assert_eq!(sum_with_incomplete(&mut rig, &series[..at + length], at), advance(&series[..at]));
         series[at + length..].iter().for_each(|reading| rig.read(*reading));
         prop_assert_eq!((rig.sum(), rig.events()), (advance(&series), vec![Event::Restarted, Event::Returned]));
     }
@@ -179,10 +192,16 @@ proptest! {
                 _ => {}
             }
         }
-        // The ledger can't delete a total, so a retracted one remains as an estimate of 0.
-        let [disturbed, calm] = [rig, Rig::with(&series)].map(|mut rig| {
+        // The ledger can't delete a total, so a retracted one remains as an estimate of 0, and one that was
+        // sent before its epoch proved incomplete as an estimate of the rest.
+        let [mut disturbed, calm] = [rig, Rig::with(&series)].map(|mut rig| {
             rig.totals().into_iter().filter(|total| total.1 != 0 || !total.2).collect::<Vec<_>>()
         });
+        let is_at_step = |epoch: i64| series.windows(2).any(|pair| {
+            let is_irregular = !(0..1_000_000).contains(&advance(pair));
+            is_irregular && (pair[0].0 / EPOCH..=pair[1].0 / EPOCH).contains(&epoch)
+        });
+        disturbed.retain(|total| !total.2 || !is_at_step(total.0) || calm.iter().any(|other| other.0 == total.0));
         prop_assert_eq!(disturbed, calm);
     }
 
