@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use crate::change::Change;
 use crate::conflicts::Conflicts;
-use crate::plan::Change;
 use crate::registers;
 use crate::stored::{Stored, Total};
 use crate::window::Entry;

@@ -8,6 +8,7 @@
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
 mod cause;
+mod change;
 pub mod clearing;
 mod conflicts;
 mod files;
@@ -23,10 +24,11 @@ mod tests;
 mod window;
 
 pub use cause::{Cause, Extent, Reversal, Sums};
+pub use change::Change;
 pub use conflicts::Conflicts;
 pub use files::{Counts, Files, Namesakes, Overruled, Precedence, are_namesakes, ranges};
 pub use findings::{Findings, Inquiry};
-pub use plan::{Change, LabelFate, Planner, Question, Source};
+pub use plan::{LabelFate, Planner, Question, Source};
 pub use shares::{Adjoining, PartialChange, Shares};
 pub use stored::{Excerpt, Stored, Total};
 pub use window::{Entry, Window, tidy};

@@ -13,8 +13,8 @@ use std::sync::Arc;
 
 use ledger::model::estimate::gap_mark;
 
+use crate::change::Change;
 use crate::conflicts::Conflicts;
-use crate::plan::Change;
 use crate::registers::{flow_of, is_their_label};
 use crate::stored::{Stored, Total};
 use crate::window::{Entry, Window};

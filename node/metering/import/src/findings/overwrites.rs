@@ -9,7 +9,7 @@ use std::sync::Arc;
 use meters::Clock;
 
 use crate::cause::{Cause, Extent, Sums};
-use crate::plan::Change;
+use crate::change::Change;
 use crate::stored::Stored;
 use crate::window::Window;
 

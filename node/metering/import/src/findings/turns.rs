@@ -13,7 +13,7 @@ use std::sync::Arc;
 use meters::{Clock, Flow};
 
 use crate::cause::{Cause, Extent};
-use crate::plan::Change;
+use crate::change::Change;
 use crate::stored::Stored;
 use crate::window::{Entry, Window};
 

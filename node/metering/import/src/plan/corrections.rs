@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use meters::overlap::Amount;
 
-use super::Change;
 use crate::cause::Reversal;
+use crate::change::Change;
 use crate::conflicts::Conflicts;
 use crate::stored::{Excerpt, Stored, Total};
 use crate::window::Window;
