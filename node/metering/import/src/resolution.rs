@@ -10,7 +10,7 @@ use std::ops::Range;
 use meters::Flow;
 
 use crate::cause::Sums;
-use crate::stored::Excerpt;
+use crate::stored::{Excerpt, Total};
 use crate::window::{Entry, Window};
 
 /// The epochs of an hour.
@@ -189,22 +189,28 @@ impl<'a> Comparer<'a> {
 
         // An earlier run of this import has refined the neighbour, and left this value as it was.
         let totals = self.ledger.at(entry.epoch, entry.meter).totals.iter();
-        let corrections = totals.map(|total| total.corrections()).max().unwrap_or(0);
+        let corrections = totals.map(Total::corrections).max().unwrap_or(0);
         let is_refined = |epoch: u64| {
             let neighbour = period_of(epoch, length);
-            let then = self.courses(entry, neighbour.clone(), corrections);
-            let now = self.present(entry, neighbour);
-            now.files.refines(&now.ledger) || then.files.refines(&then.ledger)
+            let was_coarser = |value: &dyn Fn(&Total) -> i64| {
+                let Courses { files, ledger } = self.courses(entry, neighbour.clone(), value);
+                files.refines(&ledger)
+            };
+            let previous = |total: &Total| total.after(total.corrections().saturating_sub(1));
+
+            was_coarser(&|total| total.drawn)
+                || was_coarser(&|total| total.after(corrections))
+                || corrections == 0 && was_coarser(&previous)
         };
         is_refined(period.end) || period.start.checked_sub(1).is_some_and(is_refined)
     }
 
     fn present(&self, entry: &Entry, epochs: Range<u64>) -> Courses<'a> {
-        self.courses(entry, epochs, usize::MAX)
+        self.courses(entry, epochs, &|total| total.drawn)
     }
 
-    /// Takes each of the ledger's totals as it was after so many `corrections`.
-    fn courses(&self, entry: &Entry, epochs: Range<u64>, corrections: usize) -> Courses<'a> {
+    /// `value` says which of a total's present and earlier values counts.
+    fn courses(&self, entry: &Entry, epochs: Range<u64>, value: &dyn Fn(&Total) -> i64) -> Courses<'a> {
         let window = self.window;
         let entries = Vec::from_iter(alike(window, entry, epochs));
 
@@ -218,7 +224,7 @@ impl<'a> Comparer<'a> {
                     ledger.add(
                         epoch,
                         &total.label,
-                        total.after(corrections),
+                        value(total),
                         stored.estimates.has(&total.label),
                     );
                 }

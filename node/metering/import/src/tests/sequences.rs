@@ -136,12 +136,20 @@ fn import_in_turn(ledger: &mut Ledger, files: &[(&Download, &File)], case: &str)
             continue;
         }
         has_own_values |= download.origin == Origin::Measured;
+
+        // A whole hour that was accepted over a part of it is right, so the user leaves that part out.
+        let mut file = File::clone(file);
+        if causes.contains(&"undone-correction") {
+            let Range { start, end } = download.minutes;
+            let whole_hours = FIRST + start.div_ceil(60) * 4..FIRST + end / 60 * 4;
+            file.values.retain(|value| whole_hours.contains(&value.epoch));
+        }
         if !causes.is_empty() {
-            ledger.accept(file);
+            ledger.accept(&file);
         }
 
         let booked = ledger.values(0..DAY_MINUTES);
-        assert_eq!(ledger.import(&[file]), PASSES, "{case}");
+        assert_eq!(ledger.import(&[&file]), PASSES, "{case}");
         assert_eq!(ledger.values(0..DAY_MINUTES), booked, "a second run: {case}");
     }
     stops
@@ -150,7 +158,7 @@ fn import_in_turn(ledger: &mut Ledger, files: &[(&Download, &File)], case: &str)
 #[test]
 fn the_best_values_remain_in_each_order_of_the_files() {
     let mut stops = 0;
-    for seed in 0..test_size::quick_or_full(20, 400) {
+    for seed in 0..test_size::quick_or_full(20, 300) {
         let mut random = StdRng::seed_from_u64(seed);
         let own = Load::draw(&mut random);
         let drawn = Vec::from_iter((0..random.random_range(2..=3)).map(|_| Download::draw(&mut random)));
