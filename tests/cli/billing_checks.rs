@@ -665,6 +665,17 @@ fn gate_further_communities_have_their_own_numbers_and_decimals() {
 }
 
 #[test]
+fn a_currency_without_known_decimals_is_not_applied() {
+    let cluster = elm(&[]);
+    edit(&cluster, "community.toml", "'elm'", "'elm'\ncurrency = 'Yen'");
+    assert_says(
+        run(&cluster, "community apply"),
+        2,
+        &[phrase!("the currency \"Yen\" is unknown")],
+    );
+}
+
+#[test]
 fn an_empty_list_does_not_drop_the_meter_that_it_once_stood_for() {
     let cluster = elm(&[("'Finn'", "'F'")]);
     edit(&cluster, "community.toml", "['F']", "[]");

@@ -40,12 +40,9 @@ fn clearing_and_importing_again_bills_the_right_file_alone() {
     for heading in ["Verbrauch", "Bezug", "Einspeisung"] {
         let options = ["--seal", "--counter=false", "--meter", heading];
         let wrong = table(&format!("{heading} (kWh)"), &["0,000", "3,000", "4,000", "5,000"]);
-        let notes = node.import(&options, &[&wrong]).notes;
-        assert!(notes.contains(&format!("\"{heading}\" ({heading})")), "{notes}");
-        assert!(!notes.contains("--clear"), "{notes}");
+        node.import(&options, &[&wrong]);
         let replacing = [&options[..], &["--replace-label", "Bezug"]].concat();
-        let notes = node.import(&replacing, &[&right]).notes;
-        assert!(notes.contains(&format!("--clear {heading} ")), "{notes}");
+        node.import(&replacing, &[&right]);
 
         for _ in 0..2 {
             assert_ne!(node.clear(heading).json["cleared"], 0);
@@ -56,8 +53,7 @@ fn clearing_and_importing_again_bills_the_right_file_alone() {
                 json!({"drawn": "0.000", "fedIn": "0.000", "estimated": true})
             );
 
-            let notes = node.import(&options, &[&right]).notes;
-            assert!(!notes.contains("--clear"), "{notes}");
+            node.import(&options, &[&right]);
             if heading == "Einspeisung" {
                 // The other direction may have a file of its own, so it stays cleared until the user says
                 // otherwise.

@@ -119,6 +119,38 @@ fn an_import_and_its_dry_run_total_overlapping_files_once() {
 }
 
 #[test]
+fn a_plain_import_says_what_it_booked_and_what_it_left_out() {
+    let node = Node::start();
+    let file = |kwh: &str| table("Bezug (kWh);Blindarbeit (kvarh)", &[&format!("{kwh};0,1")]);
+    node.import(&["--meter", "mill"], &[&file("0,400")]);
+
+    let notes = node.import(&["--meter", "mill"], &[&file("0,300")]).notes;
+    let [summary, left_out, total] = Vec::from_iter(notes.lines())[..] else {
+        panic!("{notes}");
+    };
+    assert!(summary.says(phrase!("kWh drawn, 1 meter")), "{notes}");
+    assert!(left_out.says(phrase!("not taken: Blindarbeit")), "{notes}");
+    assert!(total.says(phrase!("0.3 kWh were drawn")), "{notes}");
+
+    let path = write(&node.0.path("files"), "mill.csv", &file("0,300"));
+    let explained = gridseal(&["import", "--dry-run", &path]).stderr;
+    assert!(explained.says(phrase!("evident from the rows")), "{explained}");
+}
+
+#[test]
+fn an_exchanged_meter_is_booked_under_its_old_id_by_the_printed_layout() {
+    let node = Node::start();
+    let file = table("Zählpunkt;Bezug (kWh)", &["K200;0,400"]);
+    let Output { code, stderr, .. } = node.run(&["--meter", "K100"], &[&file]);
+    assert_eq!(code, 2, "{stderr}");
+
+    let (_, line) = stderr.split_once("--layout FILE with ").expect(&stderr);
+    let layout = write(&node.0.path("files"), "exchange.toml", line);
+    node.import(&["--meter", "K100", "--layout", &layout], &[&file]);
+    assert_eq!(node.metered("K100", 0), Metered::only_drawn(400));
+}
+
+#[test]
 fn a_dry_run_shortens_its_table_but_not_its_total() {
     let row = |meter| format!("flat{meter},2025-07-01T10:00Z,2025-07-01T10:15Z,{meter}\n");
     let text = format!(

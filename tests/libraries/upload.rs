@@ -35,6 +35,7 @@ async fn import_file(session: &Session, path: PathBuf, text: &str) -> Booked {
     let surveyor = Surveyor {
         skip_bad: false,
         fuse: 63,
+        explains: false,
         reporter: session.reporter().clone(),
     };
     let survey = surveyor

@@ -26,6 +26,10 @@ pub enum Error {
         file: PathBuf,
         members: Vec<String>,
     },
+    UnknownCurrency {
+        file: PathBuf,
+        currency: String,
+    },
     NotApplied {
         file: PathBuf,
         plan: Command,
@@ -98,6 +102,11 @@ impl Explain for Error {
                 file.display(),
                 some_of(members)
             )),
+            Error::UnknownCurrency { file, currency } => Failure::usage(format!(
+                "{}: the currency {currency:?} is unknown, so invoices couldn't be rounded to its smallest unit. Write its ISO 4217 \
+                 code, such as \"EUR\" or \"JPY\"",
+                file.display()
+            )),
             Error::NotApplied { file, plan, apply } => Failure::refused(message!(
                 "the cluster doesn't match {} or its prices; see the changes with `{plan}`, and make them with `{apply}`",
                 file.display();
@@ -117,7 +126,8 @@ impl Explain for Error {
             Error::NoRoute(action) => Failure::broken(format!("no route for {action:?}")),
             Error::WrongDirections(findings) => Failure::usage(message!(
                 "{}; nothing was booked. If the file is misread, move it to an entry of its own in `files`, with a layout from \
-                 `{save}` (or --flow drawn). If it is right, declare the meter as {{ id = \"…\", direction = \"drawn\" }} \
+                 `{save}` (or --flow drawn); if a heading says otherwise, that command prints the line that overrides it. \
+                 If it is right, declare the meter as {{ id = \"…\", direction = \"drawn\" }} \
                  (or \"fed-in\", \"both\", \"net\")",
                 Vec::from_iter(findings.iter().map(ToString::to_string)).join("; ");
                 save = Command::new("import --save-layout LAYOUT --flow fed-in FILE")

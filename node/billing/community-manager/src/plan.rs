@@ -2,6 +2,7 @@
 
 use community::layout::{Observed, Plan};
 use community::{SeriesSet, Stored as _};
+use formatting::currency;
 use gridseal_client::ApiRequest;
 use ledger::crypto::jws::base64url_decode;
 use protocol::Call as _;
@@ -12,6 +13,13 @@ use session::Session;
 use crate::Error;
 use crate::deployment::Deployment;
 use crate::wording::some_of;
+
+/// A new currency must be a code, or a sign or a word for a whole unit, so that its decimals are known. A billed
+/// one can't be changed, so the `applied` one stays valid.
+pub(crate) fn is_valid_currency(name: &str, applied: Option<&str>) -> bool {
+    let is_known = currency::named(name).is_some() && !currency::is_cent(&name.trim().to_lowercase());
+    is_known || applied == Some(name)
+}
 
 /// The difference between the file and the cluster.
 pub struct Comparison {
@@ -34,6 +42,16 @@ impl Comparison {
         let layout: CommunityLayout = session.call(0, &request).await?.parse(Layout::NAME)?;
         let bytes = base64url_decode(&layout.state).ok_or(Error::UndecodableLayout)?;
         let observed = Observed::from_bytes(&bytes).map_err(Error::Plan)?;
+
+        let currency = &deployment.operation.terms.currency;
+        let applied = observed.terms().map(|terms| terms.currency.as_str());
+        if !is_valid_currency(currency, applied) {
+            return Err(Error::UnknownCurrency {
+                file: deployment.file.clone(),
+                currency: currency.clone(),
+            });
+        }
+
         Ok(Comparison {
             plan: Plan::new(&deployment.ids, &deployment.operation.terms, series, &observed)
                 .map_err(Error::Plan)?,

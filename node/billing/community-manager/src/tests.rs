@@ -107,3 +107,16 @@ fn a_published_invoice_is_replaced_only_on_request() {
     publish("new address", true).expect("replaced");
     assert_eq!(fs::read_to_string(&invoice).expect("written"), "new address");
 }
+
+#[test]
+fn a_new_currency_is_a_code_or_a_sign_and_an_applied_one_stays() {
+    use crate::plan::is_valid_currency;
+
+    for known in ["JPY", "chf", "€", "$", "Euro"] {
+        assert!(is_valid_currency(known, None), "{known}");
+    }
+    for unknown in ["Yen", "¥", "Rp", "EURO2", ""] {
+        assert!(!is_valid_currency(unknown, Some("EUR")), "{unknown}");
+        assert!(is_valid_currency(unknown, Some(unknown)), "{unknown}");
+    }
+}

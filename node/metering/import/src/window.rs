@@ -101,11 +101,6 @@ impl Window {
         }
     }
 
-    /// The series that have values in these epochs.
-    pub fn channels(&self) -> impl Iterator<Item = &Channel> {
-        self.sources.iter().map(|source| &source.channel)
-    }
-
     /// The displaced values of this entry's meter and epoch.
     pub(crate) fn displaced(&self, cell: &Entry) -> impl Iterator<Item = &Displaced> {
         let is_before = |other: &Displaced| (other.entry.epoch, other.entry.meter) < (cell.epoch, cell.meter);

@@ -29,6 +29,11 @@ struct LayoutFile {
     flow: Option<Flow>,
     counter: Option<bool>,
     meter: Option<String>,
+    #[serde(deserialize_with = "new_ids")]
+    meters: BTreeMap<String, String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    sheets: Vec<String>,
+    intervals: Option<[String; 2]>,
     peak_kw: Option<String>,
     first_day: Option<String>,
     #[serde(deserialize_with = "entries")]
@@ -50,6 +55,14 @@ struct LayoutFile {
     accepted: Option<Accepted>,
     #[serde(skip_serializing)]
     table: Vec<SavedTable>,
+}
+
+fn new_ids<'de, D: serde::Deserializer<'de>>(input: D) -> Result<BTreeMap<String, String>, D::Error> {
+    let ids = BTreeMap::<String, String>::deserialize(input)?;
+    match ids.iter().find(|(_, new)| new.trim().is_empty()) {
+        Some((old, _)) => Err(D::Error::custom(format!("the new id of {old:?} is empty"))),
+        None => Ok(ids),
+    }
 }
 
 #[derive(Deserialize)]
@@ -91,6 +104,9 @@ impl LayoutFile {
                 flow: self.flow,
                 counter: self.counter,
                 meter: self.meter,
+                meters: self.meters,
+                sheets: self.sheets,
+                intervals: self.intervals,
                 peak_kw: self.peak_kw,
                 first_day: self.first_day,
                 columns: self.columns,
@@ -153,6 +169,9 @@ impl Layout {
             flow: options.flow,
             counter: options.counter,
             meter: options.meter,
+            meters: options.meters,
+            sheets: options.sheets,
+            intervals: options.intervals,
             peak_kw: options.peak_kw,
             first_day: options.first_day,
             columns: options.columns,

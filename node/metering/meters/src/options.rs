@@ -37,6 +37,12 @@ pub struct Options {
     pub counter: Option<bool>,
     /// The meter's id where the file has none.
     pub meter: Option<String>,
+    /// The id to book a meter under, by its id in the file.
+    pub meters: BTreeMap<String, String>,
+    /// The sheets of a workbook to read, by name or by pattern. Without any, all are read.
+    pub sheets: Vec<String>,
+    /// In a table with a row for each day: the headings of the first and the last interval.
+    pub intervals: Option<[String; 2]>,
     /// Kilowatts that shares of a peak are of.
     pub peak_kw: Option<String>,
     /// The first day of a profile that has no dates or no years: `2026-05-12`.
@@ -137,6 +143,8 @@ pub enum Role {
     End,
     /// The day.
     Date,
+    /// The number of the interval within its day.
+    Period,
     /// The meter's id.
     Meter,
     /// What the meter counts there: day, night, drawn, fed in.
@@ -257,6 +265,13 @@ impl Options {
             flow: self.flow.or(other.flow),
             counter: self.counter.or(other.counter),
             meter: self.meter.or(other.meter),
+            meters: other.meters.into_iter().chain(self.meters).collect(),
+            sheets: if self.sheets.is_empty() {
+                other.sheets
+            } else {
+                self.sheets
+            },
+            intervals: self.intervals.or(other.intervals),
             peak_kw: self.peak_kw.or(other.peak_kw),
             first_day: self.first_day.or(other.first_day),
             columns: self.columns,

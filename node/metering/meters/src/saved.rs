@@ -39,6 +39,11 @@ pub struct Layout {
     /// Whether to read what a house's meter counted, as a bill needs, and not its consumption and production,
     /// as a study does.
     pub prefers_grid: bool,
+    /// Whether `options.meter` is from `--meter`, which replaces no id. A layout's key replaces one in a title
+    /// or a heading.
+    pub has_meter_flag: bool,
+    /// The meters that the caller looks for. A heading that is one of them names that meter.
+    pub expected_meters: BTreeSet<String>,
     pub(crate) guesses: Guesses,
     /// The number of columns before the first heading, where rows have more cells than headings.
     pub(crate) heading_offset: Option<u16>,
@@ -49,6 +54,8 @@ pub struct Layout {
     pub(crate) is_drafting: bool,
     /// Whether a draft has made up a unit, so that any number may be a power.
     pub(crate) has_open_unit: bool,
+    /// Whether a draft has made up the direction.
+    pub(crate) has_open_flow: bool,
     /// Whether a draft has made up the time zone.
     pub(crate) has_open_zone: bool,
     /// Whether a draft has made up the first day or the step, and so the period of a profile without times.
@@ -164,6 +171,15 @@ impl Layout {
         match self.options.column(heading)? {
             Column::Values(values) => values.negative,
             Column::Role(_) | Column::Quality { .. } => None,
+        }
+    }
+
+    /// The direction that the user has given for a whole file.
+    pub(crate) fn given_flow(&self) -> Option<Flow> {
+        if self.has_open_flow {
+            None
+        } else {
+            self.options.flow
         }
     }
 

@@ -36,12 +36,20 @@ fn inferences_are_stated_until_the_user_confirms_them() {
 #[test]
 fn a_drawn_series_that_follows_the_sun_is_asked_about() {
     let day: i64 = (0..96).map(sun).sum();
-    for heading in ["Zeit;Wert (kWh)", "Zeit;kWh", "Zeit;Verbrauch (kWh)"] {
+    for heading in ["Zeit;Wert (kWh)", "Zeit;kWh"] {
         let text = table(heading, 96, |at| kwh(sun(at)));
         assert_eq!(question("a.csv", &text, "").1, "--flow drawn or --flow fed-in");
         assert_eq!(read("a.csv", &text, "flow = 'fed-in'").totals(), (0, day));
         assert_eq!(read("a.csv", &text, "flow = 'drawn'").totals(), (day, 0));
     }
+
+    // An option can confirm a heading, but only the column's line overrides it.
+    let named = table("Zeit;Verbrauch (kWh)", 96, |at| kwh(sun(at)));
+    assert!(question("a.csv", &named, "").1.contains("`columns`"));
+    assert_eq!(read("a.csv", &named, "flow = 'drawn'").totals(), (day, 0));
+    let line = "columns.'Verbrauch (kWh)' = { flow = 'fed-in' }";
+    assert_eq!(read("a.csv", &named, line).totals(), (0, day));
+
     let counter = table(
         "Zeit;kWh",
         97,

@@ -16,12 +16,14 @@ flow = "fed-in"
 heading_offset = 1
 hold = false
 inclusive_end = true
+intervals = ["ea1", "ea96"]
 inverted = ["Load"]
 max_kw = 4.6
 meter = "Hélène"
 no_guess = true
 peak_kw = "4"
 restarts = false
+sheets = ["Values"]
 stamp = "end"
 step_minutes = 15
 time_format = "%d/%m/%Y"
@@ -32,6 +34,9 @@ unit = "kWh"
 "Flag" = { estimated = ["S"] }
 "Net" = { flow = "drawn", negative = "fed-in" }
 "a \"b\"\\\n\u0001" = "start"
+
+[meters]
+"K200" = "K100"
 
 [registers]
 "GC" = "drawn"

@@ -33,4 +33,5 @@ mod suggested;
 mod support;
 mod times;
 mod unrelated;
+mod ways_on;
 mod years;

@@ -1,16 +1,15 @@
-//! Tells users what they need in order to correct an import, or to make the next one faster.
+//! Tells users how to make the next import faster.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use causes::{Command, Message, message};
+use causes::{Message, message};
 use formatting::{abridged_list, thousands};
-use import::Window;
 use session::seal_right;
 
 use crate::EPOCH_MS;
 
-/// The number of meters or labels that a list names.
+/// The number of meters that a list names.
 const MAX_NAMED: usize = 5;
 
 /// The quarter-hours of a week. Correcting no more than these is too quick to deserve advice.
@@ -43,39 +42,4 @@ impl LateMeters {
             seal = seal_right::how_to_seal(true, *self.epochs.first()?, *self.epochs.last()?, EPOCH_MS)
         ))
     }
-}
-
-/// Names the labels of a window's values, since only a value with the same label corrects one.
-pub(crate) fn labels(window: &Window) -> String {
-    let mut meters = BTreeMap::<&str, BTreeSet<Arc<str>>>::new();
-    for channel in window.channels() {
-        meters
-            .entry(&channel.label)
-            .or_default()
-            .insert(Arc::clone(&channel.meter));
-    }
-
-    let labels = meters
-        .iter()
-        .map(|(label, meters)| format!("{label:?} ({})", abridged_list(meters.iter(), MAX_NAMED)));
-    format!(
-        "labels of the files' values: {}",
-        abridged_list(labels, MAX_NAMED)
-    )
-}
-
-/// Says that an import doesn't replace all that these meters had. `None` without any meter.
-pub(crate) fn remaining_values(meters: &BTreeSet<Arc<str>>) -> Option<Message> {
-    let first = meters.first()?;
-    let clear = Command::new("import")
-        .option("clear", if meters.len() == 1 { first } else { "METER" })
-        .option("from", "DAY")
-        .option("to", "DAY")
-        .option("zone", "ZONE");
-    Some(message!(
-        "note: {} had other values, and those outside these files remain. If an earlier import was wrong, run `{clear}` \
-         for its whole period, and then import all right files of that period",
-        abridged_list(meters.iter(), MAX_NAMED);
-        clear = clear
-    ))
 }

@@ -17,7 +17,7 @@ use session::Session;
 use session::seal_right;
 use session::sealing::EpochList;
 
-use crate::advice::{self, LateMeters};
+use crate::advice::LateMeters;
 use crate::approval::Remainder;
 use crate::consent::Consent;
 use crate::energy::Energy;
@@ -152,7 +152,6 @@ impl<'a> Booking<'a> {
         };
         let mut accepted = BTreeSet::new();
         let mut energy = Energy::default();
-        let mut noted_labels = String::new();
         for (place, epochs) in ranges.iter().enumerate() {
             let mut overruled = Overruled::default();
             let window = sources.load(epochs, &mut overruled)?;
@@ -168,17 +167,9 @@ impl<'a> Booking<'a> {
             planning.planner.known += window.repeated;
 
             // Report the notes before booking, so that an interruption can't replace values silently.
-            let labels = advice::labels(&window);
-            if labels != noted_labels {
-                reporter.note(&labels);
-                noted_labels = labels;
-            }
             let mut notes = wording::overruled(&overruled, sources.files.paths);
             notes.extend(wording::fates(&take(&mut planning.planner.fates)));
             notes.iter().for_each(|line| reporter.note(line));
-            if let Some(advice) = advice::remaining_values(&take(&mut planning.planner.differing)) {
-                reporter.note(advice);
-            }
 
             let sent = if seal {
                 sender.book_and_seal(&window, &changes, &lookup.up_to_date).await

@@ -29,6 +29,8 @@ pub struct Surveyor {
     pub skip_bad: bool,
     /// The fuse in amperes, above whose capacity a value gets a warning.
     pub fuse: u32,
+    /// Whether the notes say how everything was read, and not only what deserves a look.
+    pub explains: bool,
     /// Where progress and notes go.
     pub reporter: Reporter,
 }
@@ -101,8 +103,8 @@ impl Surveyor {
                 }
             })?;
             match names[&name(path)] {
-                1 => describe(&name(path), &summary, notes),
-                _ => describe(&path.display().to_string(), &summary, notes),
+                1 => self.describe(&name(path), &summary, notes),
+                _ => self.describe(&path.display().to_string(), &summary, notes),
             }
             if summary.bad_rows > 0 && !self.skip_bad {
                 return Err(Error::InvalidRows {
@@ -126,6 +128,35 @@ impl Surveyor {
             ends,
         ))
     }
+
+    /// Lists a file's summary, notes and invalid rows.
+    fn describe(&self, name: &str, summary: &Report, notes: &mut Vec<String>) {
+        notes.push(format!("{name}: {summary}"));
+        if self.explains && summary.rounding.abs() >= 1.0 {
+            notes.push(format!(
+                "  rounding to watt-hours changed the sum by {:+.0} Wh",
+                summary.rounding
+            ));
+        }
+        if summary.began_anew > 0 {
+            notes.push(format!(
+                "  a counter restarted or jumped {} times; the energy of those intervals is unknown",
+                summary.began_anew
+            ));
+        }
+
+        let lines = if self.explains {
+            summary.notes()
+        } else {
+            summary.notable()
+        };
+        for line in lines {
+            notes.push(format!("  {line}"));
+        }
+        for problem in &summary.problems {
+            notes.push(format!("  {problem}"));
+        }
+    }
 }
 
 /// Skipping invalid rows is advised only if little would be lost.
@@ -134,27 +165,4 @@ fn may_skip(summary: &Report) -> bool {
 
     // Without summer time, the other rows would be an hour off for half of the year.
     is_few && summary.values > 0 && !summary.may_lack_summer_time()
-}
-
-/// Lists a file's summary, notes and invalid rows.
-fn describe(name: &str, summary: &Report, notes: &mut Vec<String>) {
-    notes.push(format!("{name}: {summary}"));
-    if summary.rounding.abs() >= 1.0 {
-        notes.push(format!(
-            "  rounding to watt-hours changed the sum by {:+.0} Wh",
-            summary.rounding
-        ));
-    }
-    if summary.began_anew > 0 {
-        notes.push(format!(
-            "  a counter restarted or jumped {} times; the energy of those intervals is unknown",
-            summary.began_anew
-        ));
-    }
-    for line in summary.notes() {
-        notes.push(format!("  {line}"));
-    }
-    for problem in &summary.problems {
-        notes.push(format!("  {problem}"));
-    }
 }

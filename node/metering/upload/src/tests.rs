@@ -37,6 +37,7 @@ fn survey(text: &str, skip_bad: bool) -> (Result<Survey<()>, Error>, Receiver<Ev
     let surveyor = Surveyor {
         skip_bad,
         fuse: 63,
+        explains: false,
         reporter,
     };
 

@@ -20,9 +20,9 @@ use upload::lookup::{Lookup, batches, new_meters};
 use upload::sending::Sender;
 use upload::wording::values;
 
+use crate::cli::printed_commands::Printed as _;
 use crate::cli::support::client;
 use crate::cli::support::period::check_epoch_numbers;
-use crate::cli::printed_commands::{Printed as _};
 
 /// The options that need files. They are refused, because one such as `--flow` would seem to limit what is
 /// cleared.

@@ -12,8 +12,8 @@ use upload::sources::Sources;
 use upload::{Undone, wording};
 
 use super::figures::Preview;
-use crate::cli::support::import_options::outcome;
 use crate::cli::printed_causes;
+use crate::cli::support::import_options::outcome;
 
 /// Bytes that are printed at once.
 const ENOUGH: usize = 64 * 1024;

@@ -19,7 +19,7 @@ use terminal::{outln, text};
 use upload::lookup::new_meters;
 use upload::run::Booking;
 use upload::sources::Sources;
-use upload::survey::Survey;
+use upload::survey::{Survey, Surveyor};
 
 use self::figures::Preview;
 use super::support::client::{self, Credentials};
@@ -116,14 +116,16 @@ impl Import {
             true
         };
         let mut layouts = vec![self.settings.layout.options()?; self.files.len()];
+        let surveyor = Surveyor {
+            explains: self.dry_run,
+            ..self.settings.surveyor()
+        };
         let Survey {
             counts,
             estimated,
             review,
             seen: preview,
-        } = self
-            .settings
-            .surveyor()
+        } = surveyor
             .survey(&self.files, &mut layouts, Preview::default, look)
             .inspect_err(|_| {
                 if self.dry_run {

@@ -2,7 +2,7 @@
 
 mod corrections;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ledger::model::flow::Flow;
@@ -95,8 +95,6 @@ pub struct Planner<'a> {
     channels: BTreeMap<String, Channel>,
     /// What becomes of the values under other labels.
     pub fates: BTreeMap<(Fate, Arc<str>), LabelFate>,
-    /// The meters that had other values than the files, or values under other labels.
-    pub differing: BTreeSet<Arc<str>>,
     /// The changes that the user must accept before any is sent.
     pub findings: Findings,
     /// Values that the ledger lacks.
@@ -122,7 +120,6 @@ impl<'a> Planner<'a> {
             marks_flows: rules >= 5 && !keeps_readings,
             channels: BTreeMap::new(),
             fates: BTreeMap::new(),
-            differing: BTreeSet::new(),
             findings: Findings::default(),
             new: 0,
             changed: 0,
@@ -146,11 +143,7 @@ impl<'a> Planner<'a> {
         let mut confirmed = self.plan_values(window, cell, stored, changes)?;
         self.confirm_cleared(window, cell, stored, &mut confirmed);
 
-        let meter = &window.meters[cell[0].meter];
         self.find_causes(window, cell, stored, &changes[start..]);
-        if self.differs(window, cell, stored, &changes[start..]) {
-            self.differing.insert(Arc::clone(meter));
-        }
 
         if self.marks_flows {
             self.mark_flows(window, stored, start, changes);
@@ -240,21 +233,6 @@ impl<'a> Planner<'a> {
                 confirmed.push(place);
             }
         }
-    }
-
-    /// Whether a total that may come from a wrong import is changed, or has energy under a label that the
-    /// files lack here.
-    fn differs(&self, window: &Window, cell: &[Entry], stored: &Stored, changes: &[Change<'_>]) -> bool {
-        stored.totals.iter().any(|total| {
-            let is_live = total.is_forwarded || registers::is_their_label(&total.label);
-            if is_live || stored.is_cleared(total) || self.conflicts.keep_label.contains(&total.label) {
-                return false;
-            }
-            let is_changed = changes
-                .iter()
-                .any(|change| change.label(window) == total.label && change.drawn() != total.drawn);
-            is_changed || total.drawn != 0 && !has_label(window, cell, &total.label)
-        })
     }
 
     /// Marks the values from `start` on, and clears what the readings that they replace have left, such as

@@ -34,13 +34,11 @@ pub enum Error {
     NoFeed,
     /// A table has dates without times, and its rows are not known to be whole days.
     #[error(
-        "line {0}: the table has dates, but no times of day that can be read. State a `time_format` that includes them. If the rows of one date belong to several meters, list that column as \"meter\" in a layout's `columns`"
+        "line {0}: the table has dates, but no times of day that can be read. State a `time_format` that includes them. If the rows of one date belong to several meters, list that column as \"meter\" in a layout's `columns`, and if a column numbers the day's intervals, as \"period\""
     )]
     OnlyDays(u64),
     /// A layout names a column that no table of the file has.
-    #[error(
-        "no column is called {0:?}, as the layout's `columns` says: copy the heading's full text from the file"
-    )]
+    #[error("no column is called {0:?}, as the layout says: copy the heading's full text from the file")]
     NoColumn(String),
     /// It has a kind's beginning, but not its form.
     #[error("line {line}: {message}")]
@@ -142,6 +140,18 @@ impl Error {
             }
             Self::TooLarge { .. } => self,
             other => Self::Unreadable(format!("{name}: {other}")),
+        }
+    }
+
+    /// This error, with the name of the workbook's sheet that caused it. `way_on` says how to do without that.
+    pub(crate) fn in_sheet(self, name: &str, way_on: &str) -> Self {
+        match self {
+            Self::Question(mut asked) => {
+                asked.finding.insert_str(0, &format!("sheet {name:?}, "));
+                Self::Question(asked)
+            }
+            Self::Broken { .. } => Self::Unreadable(format!("sheet {name:?}, {self}. {way_on}")),
+            other => other,
         }
     }
 

@@ -1,6 +1,7 @@
 //! Numbers, units, times, limits and errors.
 
 pub(crate) mod advice;
+pub(crate) mod contradiction;
 pub(crate) mod decision;
 pub(crate) mod energy;
 pub(crate) mod error;

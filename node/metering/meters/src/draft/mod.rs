@@ -71,6 +71,9 @@ pub struct Draft {
     /// What was found about columns and registers.
     findings: BTreeSet<String>,
     guesses: BTreeSet<String>,
+    hints: BTreeSet<String>,
+    /// The watt-hours under each heading if all guesses are right, as a dry run shows them above the draft.
+    likely_energy: BTreeMap<String, f64>,
 }
 
 impl Draft {
@@ -94,6 +97,8 @@ impl Draft {
             measurements: Vec::new(),
             findings: BTreeSet::new(),
             guesses: BTreeSet::new(),
+            hints: BTreeSet::new(),
+            likely_energy: BTreeMap::new(),
         }
     }
 
@@ -119,6 +124,7 @@ impl Draft {
 
     /// Adds the open points of a file, as far as it can be read.
     pub fn examine<R: Read>(&mut self, name: &str, open: impl Fn() -> io::Result<R>) {
+        self.likely_energy.clear();
         let had_stamp = self.keys.contains_key(&Key::Stamp);
         for numbers in [Numbers::Amounts, Numbers::Readings, Numbers::Power] {
             if !self.may_be(numbers) {
@@ -179,6 +185,12 @@ impl Draft {
         if is_first && self.given.series_period.is_none() {
             self.add_columns(std::mem::take(&mut report.outlines));
         }
+        if is_first {
+            self.hints.append(&mut report.hints);
+        }
+        if before == 0 && result.is_ok() {
+            self.likely_energy.clone_from(&report.energy_of);
+        }
         if let Err(Error::Question(question)) = result
             && (is_first || matches!(question.point, Point::Key(_)))
         {
@@ -198,7 +210,8 @@ impl Draft {
         self.make_up_answers();
         if is_first && !self.trial.has_open_unit {
             for (name, energy) in &mut self.registers {
-                *energy = report.energy_of.get(name).copied().or(*energy);
+                let found = self.likely_energy.get(name).or(report.energy_of.get(name));
+                *energy = found.copied().or(*energy);
             }
         }
         self.open_points() > before
@@ -375,7 +388,10 @@ fn settled(column: &Outline) -> Column {
 fn make_up(key: Key, numbers: Numbers, trial: &mut Layout) {
     let options = &mut trial.options;
     match key {
-        Key::Flow => options.flow = Some(Flow::Drawn),
+        Key::Flow => {
+            options.flow = Some(Flow::Drawn);
+            trial.has_open_flow = true;
+        }
         Key::Unit => {
             options.unit = Some(numbers.unit());
             trial.has_open_unit = true;

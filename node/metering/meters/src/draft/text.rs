@@ -86,6 +86,9 @@ impl Draft {
                 .take(MAX_FINDINGS)
                 .map(|finding| comment(finding)),
         );
+        if !points.is_empty() {
+            lines.extend(self.hints.iter().take(MAX_FINDINGS).map(|hint| comment(hint)));
+        }
         if !(self.open_columns.is_empty() && self.registers.is_empty()) {
             lines.push(SUMS.to_owned());
         }
@@ -93,7 +96,7 @@ impl Draft {
         lines.extend((!self.signs.is_empty()).then(|| SIGNS.to_owned()));
         lines.extend(self.measurements().filter(|_| !points.is_empty()));
         if !self.lists_columns() && !points.is_empty() {
-            let total = |one: &Outline| comment(&format!("{}: {}", one.name, one.total.describe()));
+            let total = |one: &Outline| comment(&format!("{}: {}", one.name, self.total(one)));
             lines.extend(self.columns.iter().take(MAX_FINDINGS).map(total));
         }
         lines.extend(
@@ -103,6 +106,24 @@ impl Draft {
         );
         lines.extend(layout.table_lines());
         lines
+    }
+
+    /// A column's plain sum differs from its energy where rows repeat, are of gas, or restart a counter.
+    fn total(&self, column: &Outline) -> String {
+        let Some(energy) = self.likely_energy.get(&column.name) else {
+            return column.total.describe();
+        };
+        let likely = kilowatt_hours(*energy);
+        if column.total.watt_hours().map(kilowatt_hours).as_ref() == Some(&likely) {
+            return column.total.describe();
+        }
+
+        match column.total.range {
+            Some((min, max)) if min < 0.0 => {
+                format!("{likely} without signs, in numbers from {min} to {max}")
+            }
+            _ => likely,
+        }
     }
 
     /// The comment that names the columns that measure something else.
@@ -126,7 +147,7 @@ impl Draft {
         let lists_columns = self.lists_columns();
         let mut points = Vec::new();
         for one in self.columns.iter().filter(|_| lists_columns) {
-            points.push((path("columns", &one.name), self.entry(one), one.total.describe()));
+            points.push((path("columns", &one.name), self.entry(one), self.total(one)));
         }
         for (name, remark) in &self.roles {
             points.retain(|(known, ..)| *known != path("columns", name));

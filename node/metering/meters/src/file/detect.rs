@@ -64,19 +64,28 @@ impl Standard {
 }
 
 pub(crate) fn read_table(
-    rows: Rows<'_>,
+    mut rows: Rows<'_>,
     name: &str,
     layout: &Layout,
     sink: &mut dyn FnMut(&Value),
     report: &mut Report,
 ) -> Result<(), Error> {
+    let sheets = std::mem::take(&mut rows.sheets);
+    for sheet in &sheets.left_out {
+        report.skip(
+            Reason::Stated,
+            format!("sheet {sheet}"),
+            "not in the layout's `sheets`",
+        );
+    }
+
     let guesses = RefCell::default();
     let rows = match &layout.time_format {
         Some(format) => time_format::apply(rows, format, layout.options.first_day.as_deref())?,
         None => untimed::apply(rows, layout, &guesses),
     };
     let mut into = Collector::new(sink);
-    let result = table::read(rows, name, layout, &mut into, report);
+    let result = table::read(rows, name, &sheets.chosen, layout, &mut into, report);
     into.check_limits().and(result)?;
     into.finish(report);
     for guess in guesses.take() {

@@ -11,6 +11,8 @@ const UNITS: &[&str] = &[
     "Vars", "Hz", "degC", "degF", "grdC", "deg", "\u{2103}", "\u{2109}", "Ohm", "kOhm", "MOhm", "\u{3a9}",
     "k\u{3a9}", "M\u{3a9}", "rpm", "dBm", "hPa", "m/s",
 ];
+/// Units that are spelled out, in any case.
+const SPELLED: &[&str] = &["volts", "voltage", "amps", "ohms", "kohm", "kohms", "mohm"];
 /// These may also give the length of an energy's interval: `Usage (h)`.
 const DURATIONS: &[&str] = &["s", "min", "h"];
 /// Letters and Roman numerals that show an `A` or a `V` beside them to be a name.
@@ -24,7 +26,8 @@ const CURRENT: &[&str] = &["current", "courant", "amp", "iac", "idc", "ipv"];
 const CIRCUIT: &[&str] = &["strom", "stroom", "l1", "l2", "l3"];
 
 fn is_certain(symbol: &str) -> bool {
-    UNITS.contains(&symbol) || symbol.starts_with(['\u{b0}', '\u{ba}'])
+    let is_spelled = SPELLED.iter().any(|unit| unit.eq_ignore_ascii_case(symbol));
+    UNITS.contains(&symbol) || is_spelled || symbol.starts_with(['\u{b0}', '\u{ba}'])
 }
 
 /// Whether a cell that states a unit has such a one.

@@ -66,6 +66,15 @@ pub(crate) struct Rows<'a> {
     /// Rows since the last one with a number or a date.
     text_rows: u64,
     empty_rows: u64,
+    pub(crate) sheets: SheetNames,
+}
+
+/// The sheets of a workbook.
+#[derive(Clone, Default)]
+pub(crate) struct SheetNames {
+    pub(crate) chosen: Vec<String>,
+    /// Those that the layout's `sheets` lack.
+    pub(crate) left_out: Vec<String>,
 }
 
 impl<'a> Rows<'a> {
@@ -79,6 +88,7 @@ impl<'a> Rows<'a> {
             count: 0,
             text_rows: 0,
             empty_rows: 0,
+            sheets: SheetNames::default(),
         }
     }
 

@@ -172,6 +172,18 @@ impl<'a> Candidate<'a> {
         self.listed(column)?.unit
     }
 
+    /// Whether the user has written a line that gives this very column a direction.
+    pub(super) fn has_own_flow(&self, column: usize) -> bool {
+        let entry = self.given.options.column(&self.names[column]);
+        matches!(entry, Some(Column::Values(values)) if values.flow.is_some())
+    }
+
+    /// Whether a column's heading is one of the meters that the caller looks for.
+    pub(super) fn is_expected_meter(&self, column: usize) -> bool {
+        let expected = &self.given.expected_meters;
+        expected.contains(&self.headings[column].label) || expected.contains(&self.names[column])
+    }
+
     /// The columns that have `role` in the layout. If there are none, those without any role that `qualify`.
     pub(super) fn all_where(&self, role: Role, qualify: impl Fn(usize) -> bool) -> Vec<usize> {
         let has_role = |column: &usize| match self.role(*column) {

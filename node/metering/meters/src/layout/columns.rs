@@ -62,6 +62,7 @@ pub(super) fn choose(
     let is_meter_open = table.options.meter.is_none() && descriptors.meter.is_none() && !title.is_house;
     if is_meter_open {
         patterns::name_meters(table, &mut found);
+        series::name_expected_meters(table, &mut found);
     }
     let all: Vec<Series> = found.iter().chain(&unknown).cloned().collect();
 
@@ -89,7 +90,16 @@ pub(super) fn choose(
         compare_flow_with_title(table, title, only)?;
     }
 
-    if table.options.meter.is_some() && series.iter().all(|one| one.meter == series[0].meter) {
+    let is_renamed = |one: &Series| {
+        one.meter
+            .as_ref()
+            .is_some_and(|id| table.options.meters.contains_key(id))
+    };
+    if table.options.meter.is_some()
+        && series
+            .iter()
+            .all(|one| one.meter == series[0].meter && !is_renamed(one))
+    {
         for one in series.iter_mut() {
             one.meter.clone_from(&table.options.meter);
         }

@@ -106,6 +106,9 @@ impl Descriptors {
         };
         self.register = self.register.filter(is_selected);
         self.kinds.retain(is_selected);
+        self.kinds
+            .extend(self.qualities.extract_if(.., |column| is_selected(column)));
+        self.kinds.sort_unstable();
         self.units.clear();
     }
 

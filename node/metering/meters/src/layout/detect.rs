@@ -14,7 +14,7 @@ use super::registers::Registers;
 use super::rows::{row_keys, row_types};
 use super::series::{self, NumericColumns};
 use super::time::time_columns::{self, DateUnit};
-use super::time::{end_dates, periods};
+use super::time::{day_rows, end_dates, periods};
 use super::{
     Descriptors, Detected, Fill, HOUR, Layout, Notes, RowType, SHORTEST_DAY, Sample, Series, TimeColumns,
     Title, has_day_columns, is_stamp, known, locale, quality, strict, unknown_columns,
@@ -70,7 +70,8 @@ impl Layout {
 /// Finds the times and the describing columns, completes the sample with them, and then decides the rest.
 fn detect(mut table: Candidate<'_>, title: &Title, outlines: &mut Vec<Outline>) -> Result<Detected, Error> {
     let all_times = time_columns::find(&table);
-    let Some(mut when) = time_columns::choose(&table, &all_times) else {
+    let intervals = day_rows::stated(&table)?;
+    let Some(mut when) = time_columns::choose(&table, &all_times, intervals) else {
         if table.has_only_days() {
             return Ok(Detected::Daily(Error::OnlyDays(table.line)));
         }
@@ -233,6 +234,7 @@ impl Detection<'_> {
 
         // What they measure, and how their numbers are written.
         let registers = row_types::registers(table, descriptors, &series, when, &mut notes)?;
+        reasons::options::review(numeric, &series, &registers)?;
         self.review_meaning(numeric, &series, &mut notes)?;
         columns::ask_for_units(table, &series, descriptors, when)?;
         columns::compare_units(table, &series, title, &mut notes)?;
@@ -264,7 +266,7 @@ impl Detection<'_> {
         let checks = Checks::new(table, &series, &counters, stamps.step, &mut notes);
         let unread = row_keys::unread(table, when, descriptors, &series);
         row_keys::ask_about_ids(table, &unread, descriptors, &series, title)?;
-        let conflict_question = row_keys::conflict_question(table, &unread, when, descriptors, &registers);
+        let conflict_question = row_keys::conflict_question(table, &unread, when, descriptors, &registers)?;
         let flags = quality::flags(table, descriptors, &series, &mut notes)?;
 
         // Where each value lies in time.
@@ -301,6 +303,7 @@ impl Detection<'_> {
             descriptors: descriptors.clone(),
             registers,
             counters,
+            new_ids: options.meters.clone(),
             counter_options: table.given.counters.clone(),
             checks,
             flags,
@@ -369,7 +372,7 @@ impl Detection<'_> {
             ..
         } = self;
         if self.when.has_row_per_day() {
-            if !has_day_columns(&table.names) {
+            if !has_day_columns(&table.names) && day_rows::stated(table)?.is_none() {
                 let what = format!(
                     "columns like {} are the intervals of a day",
                     table.name(series[0].column)

@@ -196,6 +196,8 @@ pub(crate) struct Layout {
     pub(crate) fill: Fill,
     pub(crate) registers: Registers,
     pub(crate) counters: Counters,
+    /// The layout's `meters`.
+    pub(crate) new_ids: BTreeMap<String, String>,
     pub(crate) counter_options: CounterOptions,
     pub(crate) checks: Checks,
     /// How each column of quality flags marks an estimate.
@@ -262,6 +264,14 @@ pub(crate) fn is_stamp(cell: &str) -> bool {
 /// Whether these are the headings of a table with a row a day and a column a time.
 pub(crate) fn has_day_columns(names: &[String]) -> bool {
     day_rows::times(names).is_some()
+}
+
+/// The first and the last of the headings that count to a day's number of intervals, such as `ea1` to `ea96`.
+pub(crate) fn possible_intervals(names: &[String]) -> Option<[&str; 2]> {
+    let times = day_rows::runs(names, |_| false).next()?.1;
+    let (first, _) = times.columns.first_key_value()?;
+    let (last, _) = times.columns.last_key_value()?;
+    Some([names[*first].trim(), names[*last].trim()])
 }
 
 /// Whether a cell has a digit other than 0. Unlike parsing, this needs no decimal mark.

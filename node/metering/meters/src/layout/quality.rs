@@ -8,6 +8,7 @@ use super::{Descriptors, Notes, Series, TimeColumns};
 use crate::base::advice::Advice;
 use crate::base::decision::{Point, Reason};
 use crate::base::error::Error;
+use crate::base::number::is_present;
 use crate::heading::exclusions::Exclusion;
 use crate::heading::{Heading, flag};
 use crate::options::Column;
@@ -218,14 +219,15 @@ pub(super) fn flags(
     notes: &mut Notes,
 ) -> Result<BTreeMap<usize, Flags>, Error> {
     let read = |column: usize| (column, Flags::of(table, column).with_placeholders(table, column));
-    let all: BTreeMap<_, _> = descriptors.qualities.iter().copied().map(read).collect();
+    let mut all: BTreeMap<_, _> = descriptors.qualities.iter().copied().map(read).collect();
     if table.is_series {
         return Ok(all);
     }
 
-    let of_series = series.iter().filter_map(|one| one.quality_column);
+    let taken = series.iter().filter(|one| !is_idle_spare(table, one));
+    let of_series = taken.filter_map(|one| one.quality_column);
     let used = BTreeSet::from_iter(of_series.chain(descriptors.day_flags.values().copied()));
-    for (column, flags) in &all {
+    for (column, flags) in &mut all {
         if used.contains(column) {
             review_unknown(table, *column, flags, notes)?;
         } else if table.varies(*column) {
@@ -234,9 +236,40 @@ pub(super) fn flags(
                 table.name(*column),
                 "flags of values that are not taken",
             );
+            doubt_unknown(table, *column, flags);
         }
     }
     Ok(all)
+}
+
+/// Whether it is a spare that has no gap to fill in the sampled rows.
+fn is_idle_spare(table: &Candidate<'_>, one: &Series) -> bool {
+    let Some(main) = one.spare_for else {
+        return false;
+    };
+    let has = |row: &[String], column: usize| row.get(column).is_some_and(|cell| is_present(cell));
+    !table
+        .sample
+        .rows
+        .iter()
+        .any(|row| has(row, one.column) && !has(row, main))
+}
+
+/// A spare may still fill a gap beyond the sample. Nobody was asked about its flags, so only those that are
+/// understood make such a value a measured one.
+fn doubt_unknown(table: &Candidate<'_>, column: usize, flags: &mut Flags) {
+    let is_described = table.role(column).is_some() || table.saved.is_some() || table.known.is_some();
+    let texts = table.texts(column);
+    if is_described
+        || !is_grading(&table.headings[column])
+        || texts.iter().all(|text| flags.is_estimate(text).is_some())
+    {
+        return;
+    }
+    let doubtful = texts
+        .into_iter()
+        .filter(|text| flags.is_estimate(text) != Some(false));
+    *flags = Flags::Listed(doubtful.map(str::to_owned).collect());
 }
 
 /// Lists unknown flags that vary, or asks about them if the column is known to grade values.

@@ -76,6 +76,8 @@ pub struct Report {
     pub(crate) settled: BTreeMap<Reason, BTreeSet<&'static str>>,
     /// The columns that may be energy, if a draft or a guess needs them.
     pub(crate) outlines: Vec<Outline>,
+    /// What else a draft's user may want to write, a sentence each.
+    pub(crate) hints: BTreeSet<String>,
     /// The watt-hours that were booked in either direction: in all, and by heading or type of row.
     pub(crate) energy: f64,
     pub(crate) energy_of: BTreeMap<String, f64>,
@@ -250,16 +252,6 @@ impl Report {
     /// Lines to print below the summary: what was skipped and why, and what was assumed. They contain text
     /// from the file.
     pub fn notes(&self) -> Vec<String> {
-        let mut reasons: Vec<(&str, Vec<&str>)> = Vec::new();
-        for Skipped { what, reason, .. } in &self.skipped {
-            match reasons.iter_mut().find(|(known, _)| known == reason) {
-                Some((_, names)) => names.push(what),
-                None => reasons.push((reason, vec![what])),
-            }
-        }
-        let skipped = reasons
-            .into_iter()
-            .map(|(reason, names)| format!("not taken: {} ({reason})", names.join(", ")));
         let settled = self.settled.iter().map(|(reason, topics)| {
             format!(
                 "{}: {}",
@@ -267,18 +259,45 @@ impl Report {
                 Vec::from_iter(topics.clone()).join(", ")
             )
         });
-        let assumed = self.assumed.iter().map(|one| match one.reason {
-            Reason::Guessed => format!(
-                "warning: assumed that {} (otherwise use {})",
-                one.with_stake(),
-                one.option
-            ),
-            reason => format!("{}: {} (otherwise use {})", reason.source(), one.what, one.option),
-        });
-        skipped
+        not_taken(self.skipped.iter())
             .chain(settled)
-            .chain(assumed)
+            .chain(self.assumed.iter().map(assumed))
             .chain(self.incomplete())
             .collect()
+    }
+
+    /// Those notes that deserve a look: what was left out unasked, guesses, and decisions that may lose energy.
+    pub fn notable(&self) -> Vec<String> {
+        let unasked = self.skipped.iter().filter(|one| one.basis != Reason::Stated);
+        let is_risky = |one: &&Assumption| one.reason == Reason::Guessed || one.watt_hours.is_some();
+        not_taken(unasked)
+            .chain(self.assumed.iter().filter(is_risky).map(assumed))
+            .chain(self.incomplete())
+            .collect()
+    }
+}
+
+/// A line for each reason.
+fn not_taken<'a>(skipped: impl Iterator<Item = &'a Skipped>) -> impl Iterator<Item = String> {
+    let mut reasons: Vec<(&str, Vec<&str>)> = Vec::new();
+    for Skipped { what, reason, .. } in skipped {
+        match reasons.iter_mut().find(|(known, _)| known == reason) {
+            Some((_, names)) => names.push(what),
+            None => reasons.push((reason, vec![what])),
+        }
+    }
+    reasons
+        .into_iter()
+        .map(|(reason, names)| format!("not taken: {} ({reason})", names.join(", ")))
+}
+
+fn assumed(one: &Assumption) -> String {
+    match one.reason {
+        Reason::Guessed => format!(
+            "warning: assumed that {} (otherwise use {})",
+            one.with_stake(),
+            one.option
+        ),
+        reason => format!("{}: {} (otherwise use {})", reason.source(), one.what, one.option),
     }
 }

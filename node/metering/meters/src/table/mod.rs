@@ -28,13 +28,14 @@ mod unread_shapes;
 
 use std::ops::Range;
 
-use crate::base::decision::Reason;
+use crate::base::advice::Advice;
+use crate::base::decision::{Point, Reason};
 use crate::base::error::Error;
 use crate::base::number::{is_filled, is_number};
 use crate::heading::Heading;
 use crate::input::csv::{Row, Rows};
 use crate::input::untimed;
-use crate::layout::{Detected, Layout, Sample, Title, is_stamp, known};
+use crate::layout::{Detected, Layout, Sample, Title, has_day_columns, is_stamp, known};
 use crate::options::{self, Options};
 use crate::output::collector::Collector;
 use crate::output::outline::Outline;
@@ -95,6 +96,10 @@ struct Reader<'a, 'b, 'c> {
     skipped_before: usize,
 
     sheet: Option<String>,
+    /// All sheets that are read.
+    sheets: &'a [String],
+    /// How many problems the report had before this sheet.
+    problems_before: usize,
     /// The sheets' names, if each sheet is a house or a device.
     houses: Vec<Heading>,
     title: Title,
@@ -118,8 +123,8 @@ struct Reader<'a, 'b, 'c> {
     daily_question: Option<Error>,
     /// The columns that a draft would show with it.
     daily_outlines: Vec<Outline>,
-    /// The first line of metered values that belong to no table.
-    unread_line: Option<u64>,
+    /// The error about the first metered values that belong to no table.
+    unread_rows: Option<Error>,
     /// Columns that the user's layout names and no heading has had yet.
     missing_columns: Vec<&'a String>,
 }
@@ -137,15 +142,16 @@ struct Clues {
     has_heading: bool,
 }
 
-/// Reads every table of a file.
+/// Reads every table of a file. `sheets` are those of a workbook.
 pub(crate) fn read(
     rows: Rows<'_>,
     name: &str,
+    sheets: &[String],
     given: &saved::Layout,
     into: &mut Collector<'_>,
     report: &mut Report,
 ) -> Result<(), Error> {
-    let mut reader = Reader::new(name, given, into, report);
+    let mut reader = Reader::new(name, sheets, given, into, report);
     let periods = match (reader.take_all(rows)?, &reader.clues.skipped_table) {
         (Some(kept), Some(Error::OnlyDays(_))) => kept.into_periods(true, given)?,
         (Some(kept), None) => kept.into_periods(false, given)?,
@@ -156,7 +162,7 @@ pub(crate) fn read(
     };
 
     reader.report.skipped.truncate(reader.skipped_before);
-    let mut reader = Reader::new(name, &given, into, report);
+    let mut reader = Reader::new(name, sheets, &given, into, report);
     reader.take_all(Rows::new(rows.into_iter().map(Ok)))?;
 
     // A table whose times can't be read may have the intervals that the days or months sum up.
@@ -169,6 +175,7 @@ pub(crate) fn read(
 impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
     fn new(
         name: &'a str,
+        sheets: &'a [String],
         given: &'a saved::Layout,
         into: &'b mut Collector<'c>,
         report: &'a mut Report,
@@ -179,6 +186,8 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
                 && !given.is_drafting
                 && !given.tables.iter().any(|table| table.headings.contains(name))
         };
+        let intervals = given.options.intervals.iter().flatten();
+        let named = given.options.columns.keys().chain(intervals);
         Self {
             name,
             options: &given.options,
@@ -186,8 +195,10 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
             booking: Booking::new(into, given.is_saved()),
             assumed_before: report.assumed.len(),
             skipped_before: report.skipped.len(),
+            problems_before: report.problems.len(),
             report,
             sheet: None,
+            sheets,
             houses: Vec::new(),
             title: Title::of_file(name),
             outside: Outside::default(),
@@ -202,13 +213,57 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
             clues: Clues::default(),
             daily_question: None,
             daily_outlines: Vec::new(),
-            unread_line: None,
-            missing_columns: given.options.columns.keys().filter(is_required).collect(),
+            unread_rows: None,
+            missing_columns: named.filter(is_required).collect(),
         }
     }
 
     /// Reads a file's rows. Returns them if it has no table, but may have one of days or months.
     fn take_all(&mut self, rows: Rows<'_>) -> Result<Option<KeptRows>, Error> {
+        self.take_rows(rows).map_err(|error| self.in_sheet(error))
+    }
+
+    /// The current sheet, if the workbook has several.
+    fn one_of_several_sheets(&self) -> Option<&String> {
+        if self.sheets.len() > 1 {
+            self.sheet.as_ref()
+        } else {
+            None
+        }
+    }
+
+    /// Adds the current sheet's name to an error, and how to leave that sheet out.
+    fn in_sheet(&mut self, error: Error) -> Error {
+        let Some(sheet) = self.one_of_several_sheets().cloned() else {
+            return error;
+        };
+
+        let others = Vec::from_iter(self.sheets.iter().filter(|other| **other != sheet).cloned());
+        let way_on = format!(
+            "To leave out {sheet:?}, use a layout with sheets = {}",
+            toml::Value::from(others)
+        );
+        let error = error.in_sheet(&sheet, &way_on);
+        if matches!(error, Error::Question(_)) {
+            self.report.hints.insert(way_on);
+        }
+        error
+    }
+
+    fn end_sheet(&mut self) -> Result<(), Error> {
+        self.end_tables()?;
+        self.list_strays();
+
+        if let Some(sheet) = self.one_of_several_sheets().cloned() {
+            for problem in self.report.problems.iter_mut().skip(self.problems_before) {
+                problem.reason.insert_str(0, &format!("sheet {sheet:?}: "));
+            }
+        }
+        self.problems_before = self.report.problems.len();
+        Ok(())
+    }
+
+    fn take_rows(&mut self, rows: Rows<'_>) -> Result<Option<KeptRows>, Error> {
         let mut rows = Lookahead::new(rows);
         let mut kept = KeptRows::new(self.given);
         let mut row = Row::default();
@@ -241,8 +296,7 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
     }
 
     fn begin_sheet(&mut self, name: &str) -> Result<(), Error> {
-        self.end_tables()?;
-        self.list_strays();
+        self.end_sheet()?;
 
         let house = (!self.houses.is_empty()).then(|| sheet_meters::house(name));
         self.title.begin_sheet(name, house, &self.houses);
@@ -314,7 +368,8 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
 
         let is_near_top = self.tables.is_empty() && self.outside.is_run_short();
         if is_near_top && self.tables_found == 0 && self.clues.unread_shape.is_none() {
-            self.clues.unread_shape = self.recognise_shape(row, &below, rows)?;
+            let shape = self.recognise_shape(row, &below, rows)?;
+            self.clues.unread_shape = shape.map(|error| self.in_sheet(error));
         }
 
         match stamp_column {
@@ -325,11 +380,23 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
     }
 
     fn recognise_shape(
-        &self,
+        &mut self,
         row: &Row,
         below: &Row,
         rows: &mut Lookahead<'_>,
     ) -> Result<Option<Error>, Error> {
+        if self.options.intervals.is_none()
+            && !has_day_columns(&row.cells)
+            && let Some(line) = unread_shapes::intervals_line(row, below)
+        {
+            let condition = "If the numbered columns are the intervals of each day";
+            let hint = format!("{condition}, replace their lines with {line}");
+            self.report.hints.insert(hint);
+            let finding = format!("line {}: the rows have dates, but no times", row.line);
+            return Ok(Some(
+                Error::ask(Point::Other, finding, Advice::layout(line)).provided(condition),
+            ));
+        }
         if !untimed::has_only_numbers(row) {
             return Ok(unread_shapes::times_across(row, below));
         }
@@ -421,7 +488,9 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
             Some(Err(question)) => Some(question),
             None => header::unreadable_time(row, below, self.options),
         };
-        self.clues.no_beginning = self.clues.no_beginning.take().or(clue);
+        if self.clues.no_beginning.is_none() {
+            self.clues.no_beginning = clue.map(|error| self.in_sheet(error));
+        }
         Ok(false)
     }
 
@@ -544,6 +613,7 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
                 }),
                 Ok(Detected::Other(reason)) => skip_reason = Some(reason),
                 Ok(Detected::Daily(error)) => {
+                    let error = self.in_sheet(error);
                     match error {
                         Error::OnlyDays(_) => self.clues.skipped_table.get_or_insert(error),
                         _ => self.daily_question.get_or_insert(error),
@@ -551,7 +621,10 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
                     skip_reason = Some(DAILY_TOTALS);
                 }
                 Ok(Detected::Nothing) => {}
-                Err(error) if may_be_title => _ = self.clues.skipped_table.get_or_insert(error),
+                Err(error) if may_be_title => {
+                    let error = self.in_sheet(error);
+                    self.clues.skipped_table.get_or_insert(error);
+                }
                 Err(error) => return Err(error),
             }
         }
@@ -672,8 +745,9 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
         let Some(strays) = self.outside.strays.take() else {
             return;
         };
-        if strays.are_metered_values() {
-            self.unread_line.get_or_insert(strays.first_line);
+        if strays.are_metered_values() && self.unread_rows.is_none() {
+            let message = "these rows have times and numbers, but no heading or date that can be read: correct or remove them";
+            self.unread_rows = Some(self.in_sheet(Error::broken(strays.first_line, message)));
         }
         let what = self.table_below(strays.first_line.saturating_sub(1));
         self.report
@@ -681,8 +755,7 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
     }
 
     fn finish(mut self) -> Result<(), Error> {
-        self.end_tables()?;
-        self.list_strays();
+        self.end_sheet().map_err(|error| self.in_sheet(error))?;
 
         if !self.has_intervals
             && let Some(question) = self.daily_question.take()
@@ -699,9 +772,8 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
             // Its values would be missing unnoticed.
             return Err(Error::NoColumn((*name).clone()));
         }
-        if let Some(line) = self.unread_line {
-            let message = "these rows have times and numbers, but no heading or date that can be read: correct or remove them";
-            return Err(Error::broken(line, message));
+        if let Some(error) = self.unread_rows {
+            return Err(error);
         }
 
         acceptance::check_step_change(self.given, self.report)?;

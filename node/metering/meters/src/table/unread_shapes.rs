@@ -10,6 +10,7 @@ use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
 use crate::input::csv::Row;
 use crate::input::months::MONTH_HEADINGS;
+use crate::layout::possible_intervals;
 
 /// Other parts of a year, whose first twelve look like months.
 const OTHER_PERIOD_HEADINGS: &[&str] = &[
@@ -39,6 +40,16 @@ pub(super) fn times_across(row: &Row, below: &Row) -> Option<Error> {
                    row. Keep only the heading and the rows of energy, transpose them (in a spreadsheet: copy, Paste Special, \
                    Transpose), and replace the rows above the first time with a heading like `start,Import (kWh),Export (kWh)`";
     Some(Error::broken(row.line, message))
+}
+
+/// If `heading` has numbered columns beside a day, the line of a layout that makes them its intervals.
+pub(super) fn intervals_line(heading: &Row, below: &Row) -> Option<String> {
+    let [first, last] = possible_intervals(&heading.cells)?;
+    let times = below.cells.iter().filter(|text| !is_number(text));
+    let times = Vec::from_iter(times.filter_map(|text| ParsedTime::parse(text, None)));
+    let is_day = |time: &ParsedTime| time.date.is_some() && time.seconds.unwrap_or(0) == 0;
+    let has_only_days = !times.is_empty() && times.iter().all(is_day);
+    has_only_days.then(|| format!("intervals = {}", toml::Value::from(vec![first, last])))
 }
 
 /// If the first `rows` of a table are consecutive months by number, the error that names the format that

@@ -193,7 +193,7 @@ fn swiss_messages_have_a_start_and_a_step() {
         .collect();
     assert_eq!(day.flows(), expected);
     assert_eq!(day.meters(), ["CH9999901234500000000000000000002"]);
-    assert_eq!(read(file("ms-loc87.edi"), "meter = 'Anna'").meters().len(), 2);
+    assert_eq!(read(file("ms-loc87.edi"), "").meters().len(), 2);
     let with_gap = edit(&text("ms-672.edi"), "46:0.250", "20:0");
     assert_eq!(read(with_gap, "").flows(), [(TEN - 3, 300)]);
     assert_refused(

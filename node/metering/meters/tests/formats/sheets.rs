@@ -183,3 +183,14 @@ fn an_html_table_is_read_like_a_sheet() {
     );
     assert_refused(edit(HTML, "5</TABLE>", ""), phrase!("truncated"));
 }
+
+#[test]
+fn a_copy_of_another_workbook_in_an_ods_file_is_no_sheet() {
+    let rows = "<table-row><table-cell><p>start</p></table-cell><table-cell><p>production (kWh)</p></table-cell></table-row>
+        <table-row><table-cell date-value='2026-06-01T00:00:00'/><table-cell value='5'/></table-row>";
+    let copy = format!("</table><table name=\"'file:///roof.ods'#Sheet1\"><table-source/>{rows}");
+    assert_eq!(read(ods(&copy), "").flows(), TWO);
+
+    let linked = format!("</table><table name='Sheet2'><table-source/>{rows}");
+    assert_eq!(read(ods(&linked), "").sum(), 1_484 - 5_000);
+}

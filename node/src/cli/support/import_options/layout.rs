@@ -54,7 +54,7 @@ pub(in crate::cli) struct Layout {
     /// Each power holds until the next row.
     #[arg(long)]
     hold: bool,
-    /// The meter's id, where the file has none.
+    /// The meter's id, where the file has none. A layout's `meters` replaces a file's id.
     #[arg(long, value_name = "ID")]
     meter: Option<String>,
     /// The peak power of a normalised profile.
@@ -94,12 +94,14 @@ impl Layout {
         given.options.meter = given.options.meter.or(base.options.meter);
         given.options.usual_zone = base.options.usual_zone;
         given.strict = base.strict;
+        given.expected_meters = base.expected_meters;
         Ok(given)
     }
 
     /// The flags that are no part of [`Options`].
     fn apply_further_flags(&self, layout: &mut meters::Layout) {
         layout.prefers_grid = true;
+        layout.has_meter_flag = self.meter.is_some();
         let counters = &mut layout.counters;
         counters.max_kw = self.max_kw.or(counters.max_kw);
         counters.restarts = self.restarts.or(counters.restarts);

@@ -30,6 +30,7 @@ impl Settings {
             reporter: crate::cli::printed_commands::reporter(),
             skip_bad: self.skip_bad,
             fuse: self.fuse,
+            explains: false,
         }
     }
 }

@@ -1,11 +1,11 @@
 //! Prints how an import has ended.
 
-use terminal::{text};
+use terminal::text;
 use upload::Error;
 use upload::run::Booked;
 
 use crate::cli::printed_causes;
-use crate::cli::printed_commands::{Printed as _};
+use crate::cli::printed_commands::Printed as _;
 
 /// Prints the remarks that precede the summary.
 pub(in crate::cli) fn note_totals(booked: &Booked) {

@@ -3,9 +3,10 @@
 mod counter;
 mod overlap;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::advice::Advice;
+use crate::base::contradiction;
 use crate::base::decision::{Point, Reason};
 use crate::base::energy::{Energy, Flow, Unit};
 use crate::base::error::{Error, Problem};
@@ -114,6 +115,23 @@ pub(crate) struct Channels<'a> {
     opened: usize,
     /// Prefixes for problems: empty, or the name of a file in an archive.
     files: Vec<String>,
+    /// `None` once the given direction fits a channel.
+    opposed_flow: Option<Opposed<Flow>>,
+    /// `None` once the given meter has named values without an id.
+    opposed_meter: Option<Opposed<&'a str>>,
+}
+
+/// An option for the whole file, and the registers or meters that contradict it.
+struct Opposed<T> {
+    given: T,
+    names: BTreeSet<String>,
+}
+
+impl<T> Opposed<T> {
+    fn new(given: T) -> Self {
+        let names = BTreeSet::new();
+        Self { given, names }
+    }
 }
 
 impl<'a> Channels<'a> {
@@ -129,6 +147,8 @@ impl<'a> Channels<'a> {
             taken: BTreeMap::new(),
             opened: 0,
             files: vec![String::new()],
+            opposed_flow: layout.given_flow().map(Opposed::new),
+            opposed_meter: layout.options.meter.as_deref().map(Opposed::new),
         }
     }
 
@@ -151,6 +171,7 @@ impl<'a> Channels<'a> {
 
     /// The meter's id where the file has none.
     pub(crate) fn unnamed_meter(&mut self, file: &str) -> String {
+        self.opposed_meter = None;
         let stem = || self.report.called.insert(crate::base::text::stem(file)).clone();
         self.options.meter.clone().unwrap_or_else(stem)
     }
@@ -240,7 +261,14 @@ impl<'a> Channels<'a> {
     }
 
     /// The place to add a channel's readings to, valid until the next [`Self::boundary`].
-    pub(crate) fn open(&mut self, channel: Channel) -> Result<usize, Error> {
+    pub(crate) fn open(&mut self, mut channel: Channel) -> Result<usize, Error> {
+        self.compare_with_options(&channel);
+        if let Some(id) = self.options.meters.get(&channel.meter) {
+            // Two meters under one id are two devices.
+            let own = std::mem::replace(&mut channel.meter, id.clone());
+            channel.device.insert_str(0, &own);
+        }
+
         let next = self.pending.len();
         let place = *self.places.entry(channel).or_insert(next);
         if place == next {
@@ -249,6 +277,24 @@ impl<'a> Channels<'a> {
             self.pending.push(Vec::new());
         }
         Ok(place)
+    }
+
+    fn compare_with_options(&mut self, channel: &Channel) {
+        if let Some(opposed) = &mut self.opposed_flow {
+            let fits = [Direction::Net, opposed.given.into()].contains(&channel.direction);
+            if fits || self.options.registers.contains_key(&channel.name) {
+                self.opposed_flow = None;
+            } else {
+                opposed.names.insert(channel.name.clone());
+            }
+        }
+
+        if let Some(opposed) = &mut self.opposed_meter
+            && channel.meter != opposed.given
+            && !self.options.meters.contains_key(&channel.meter)
+        {
+            opposed.names.insert(channel.meter.clone());
+        }
     }
 
     pub(crate) fn add(&mut self, place: usize, raw: &Raw) -> Result<(), Error> {
@@ -285,6 +331,14 @@ impl<'a> Channels<'a> {
     }
 
     pub(crate) fn finish(mut self) -> Result<(), Error> {
+        let of_flow = self.opposed_flow.take();
+        let of_flow = of_flow.and_then(|flow| contradiction::of_registers(&flow.names, flow.given));
+        let of_meter = self.opposed_meter.take();
+        let of_meter = of_meter.and_then(|meter| contradiction::of_meter(&meter.names, meter.given));
+        if let Some(refusal) = of_flow.or(of_meter) {
+            return Err(refusal);
+        }
+
         self.flush()?;
         self.into.finish(self.report);
         Ok(())

@@ -186,7 +186,12 @@ fn name(kind: ReadingType, unit: Unit) -> String {
 fn add(series: &Series<'_>, meter: String, name: String, out: &mut Channels<'_>) -> Result<(), Error> {
     let kind = series.kind;
     let mut direction = direction(kind);
-    if matches!(kind.flow, 0 | TOTAL) {
+    let listed = out.options.registers.get(&name);
+    if listed == Some(&RegisterKind::Drawn) {
+        direction = Direction::Drawn;
+    } else if listed == Some(&RegisterKind::FedIn) {
+        direction = Direction::FedIn;
+    } else if matches!(kind.flow, 0 | TOTAL) {
         match out.options.flow {
             Some(flow) => direction = flow.into(),
             None => out.report.decide(Assumption::inferred(

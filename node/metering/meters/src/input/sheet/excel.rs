@@ -32,7 +32,7 @@ pub(super) fn packed(mut archive: Archive, options: &Options) -> Result<Rows<'st
     } else {
         Sheets::Xlsx(Xlsx::new(bytes).map_err(unreadable)?)
     };
-    rows(book, options.decimal)
+    rows(book, options)
 }
 
 pub(crate) fn xls(bytes: Vec<u8>, options: &Options) -> Result<Rows<'static>, Error> {
@@ -46,16 +46,20 @@ pub(crate) fn xls(bytes: Vec<u8>, options: &Options) -> Result<Rows<'static>, Er
         XlsError::Cfb(error) => unreadable(format!("it is damaged, encrypted, or not a workbook ({error})")),
         error => unreadable(error),
     })?;
-    rows(Sheets::Xls(book), options.decimal)
+    rows(Sheets::Xls(book), options)
 }
 
-fn rows(mut book: Workbook, mark: Option<DecimalMark>) -> Result<Rows<'static>, Error> {
+fn rows(mut book: Workbook, options: &Options) -> Result<Rows<'static>, Error> {
     limits::SHEETS.check(book.sheets_metadata().len())?;
     let sheets = book.sheets_metadata().iter();
     let sheets = sheets.filter(|sheet| sheet.typ == calamine::SheetType::WorkSheet);
-    let names: Vec<String> = sheets.map(|sheet| sheet.name.clone()).collect();
+    let names = super::choose(sheets.map(|sheet| sheet.name.clone()).collect(), options)?;
+
+    let mark = options.decimal;
+    let chosen = names.chosen.clone().into_iter();
     Ok(super::rows(
-        names.into_iter().map(move |name| load(&mut book, &name, mark)),
+        chosen.map(move |name| load(&mut book, &name, mark)),
+        names,
     ))
 }
 

@@ -6,6 +6,7 @@ use crate::base::error::Error;
 use crate::base::limits;
 use crate::base::number::{Decimal, DecimalMark};
 use crate::input::csv::Rows;
+use crate::options::Options;
 
 #[derive(Default)]
 struct Tables {
@@ -43,7 +44,8 @@ pub(crate) fn html(text: &str) -> Result<Rows<'static>, Error> {
     if tables.book.cells == 0 {
         return Err(Error::NoFeed);
     }
-    Ok(tables.book.into_rows())
+    // A page has no sheets to choose from.
+    tables.book.into_rows(&Options::default())
 }
 
 impl Tables {

@@ -6,14 +6,19 @@ mod html;
 mod ods;
 mod spreadsheet_xml;
 
+use formatting::abridged_list;
+
 use crate::base::error::Error;
 use crate::base::limits;
-use crate::input::csv::{Row, Rows};
+use crate::input::csv::{Row, Rows, SheetNames};
 use crate::input::zip::Archive;
-use crate::options::Options;
+use crate::options::{self, Options};
 pub(crate) use excel::xls;
 pub(crate) use html::html;
 pub(crate) use spreadsheet_xml::spreadsheet_xml;
+
+/// An error lists at most this many sheets.
+const MAX_NAMED_SHEETS: usize = 30;
 
 /// The workbook formats that are zip archives.
 #[derive(Clone, Copy)]
@@ -141,16 +146,37 @@ impl Sheet {
     }
 }
 
+/// Sorts a workbook's sheets by the layout's `sheets`. As in `columns`, only a pattern need not match.
+fn choose(names: Vec<String>, options: &Options) -> Result<SheetNames, Error> {
+    let is_named = |key: &String, name: &String| key == name || options::matches(key, name.trim());
+    let is_chosen =
+        |name: &String| options.sheets.is_empty() || options.sheets.iter().any(|key| is_named(key, name));
+    let has_any = names.iter().any(is_chosen);
+    let is_missing =
+        |key: &&String| !has_any || !key.contains('*') && !names.iter().any(|name| is_named(key, name));
+    if let Some(key) = options.sheets.iter().find(is_missing) {
+        let names = abridged_list(names.iter().map(|name| format!("{name:?}")), MAX_NAMED_SHEETS);
+        return Err(Error::Unreadable(format!(
+            "no sheet is called {key:?}, as the layout's `sheets` says: the workbook has {names}"
+        )));
+    }
+
+    let (chosen, left_out) = names.into_iter().partition(is_chosen);
+    Ok(SheetNames { chosen, left_out })
+}
+
 /// The rows of one sheet after another. A sheet is loaded when its first row is needed.
-fn rows(sheets: impl Iterator<Item = Result<Sheet, Error>> + 'static) -> Rows<'static> {
+fn rows(sheets: impl Iterator<Item = Result<Sheet, Error>> + 'static, names: SheetNames) -> Rows<'static> {
     let mut area = 0;
-    Rows::new(sheets.flat_map(move |sheet| {
+    let mut rows = Rows::new(sheets.flat_map(move |sheet| {
         let (rows, error) = match sheet.and_then(|sheet| sheet.into_rows(&mut area)) {
             Ok(rows) => (Some(rows), None),
             Err(error) => (None, Some(Err(error))),
         };
         rows.into_iter().flatten().map(Ok).chain(error)
-    }))
+    }));
+    rows.sheets = names;
+    rows
 }
 
 /// The sheets of a format that is read in one pass. The limits of one sheet apply to all together.
@@ -190,7 +216,16 @@ impl Book {
         Ok(())
     }
 
-    fn into_rows(self) -> Rows<'static> {
-        rows(self.sheets.into_iter().map(Ok))
+    fn into_rows(mut self, options: &Options) -> Result<Rows<'static>, Error> {
+        let names = self.sheets.iter().filter_map(|sheet| sheet.name.clone());
+        let names = choose(names.collect(), options)?;
+        let is_left_out = |sheet: &Sheet| {
+            sheet
+                .name
+                .as_ref()
+                .is_some_and(|name| names.left_out.contains(name))
+        };
+        self.sheets.retain(|sheet| !is_left_out(sheet));
+        Ok(rows(self.sheets.into_iter().map(Ok), names))
     }
 }

@@ -19,6 +19,8 @@ struct Content {
     /// The current cell's typed value, and its displayed text.
     value: Option<String>,
     text: String,
+    /// Whether the current table is a copy of another workbook's cells.
+    is_copy: bool,
 }
 
 pub(super) fn read(mut archive: Archive, options: &Options) -> Result<Rows<'static>, Error> {
@@ -28,7 +30,7 @@ pub(super) fn read(mut archive: Archive, options: &Options) -> Result<Rows<'stat
     };
     let mut input = archive.by_name("content.xml").map_err(zip::damaged)?;
     xml::read(&mut input, &mut content)?;
-    Ok(content.book.into_rows())
+    content.book.into_rows(options)
 }
 
 impl Content {
@@ -52,9 +54,15 @@ impl Content {
     }
 }
 
-/// Comments and drawings in a cell have paragraphs too.
+/// For formulas that refer to another workbook, LibreOffice keeps its cells in a table that it never shows:
+/// `'file:///home/roof.ods'#Sheet1`. No sheet's name can begin with an apostrophe.
+fn is_copy(table_name: &str) -> bool {
+    table_name.starts_with('\'') && table_name.contains("'#")
+}
+
+/// Comments and drawings in a cell have paragraphs too, and a link to another program has a table.
 fn is_foreign(element: &Element<'_>) -> bool {
-    ["annotation", "frame", "custom-shape"]
+    ["annotation", "frame", "custom-shape", "dde-link"]
         .iter()
         .any(|name| element.is_in(name))
 }
@@ -69,7 +77,11 @@ impl Visitor for Content {
             _ if is_foreign(element) => {}
             "table" => {
                 self.rows = 0..0;
-                self.book.begin_sheet(tag.attribute("name").unwrap_or_default())?;
+                let name = tag.attribute("name").unwrap_or_default();
+                self.is_copy = is_copy(&name);
+                if !self.is_copy {
+                    self.book.begin_sheet(name)?;
+                }
             }
             "table-row" => {
                 self.rows = next(&self.rows, "number-rows-repeated");
@@ -94,7 +106,7 @@ impl Visitor for Content {
 
     fn close(&mut self, element: &Element<'_>) -> Result<(), Error> {
         match element.name {
-            _ if is_foreign(element) => Ok(()),
+            _ if self.is_copy || is_foreign(element) => Ok(()),
             "table-cell" | "covered-table-cell" => {
                 let text = self.value.as_ref().unwrap_or(&self.text);
                 self.book.fill(self.rows.clone(), self.columns.clone(), text)

@@ -29,7 +29,7 @@ pub(crate) fn spreadsheet_xml(input: &mut dyn Read, options: &Options) -> Result
         ..Workbook::default()
     };
     xml::read(input, &mut workbook)?;
-    Ok(workbook.book.into_rows())
+    workbook.book.into_rows(options)
 }
 
 impl Visitor for Workbook {

@@ -2,6 +2,7 @@
 
 pub(super) mod battery;
 pub(super) mod left_out;
+pub(super) mod options;
 pub(super) mod other_times;
 mod outline;
 pub(super) mod relations;

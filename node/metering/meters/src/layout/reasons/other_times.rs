@@ -59,9 +59,13 @@ pub(in crate::layout) fn review(
     notes: &mut Notes,
 ) -> Result<(), Error> {
     let column = match when {
-        TimeColumns::One(at, _) => at.time.unwrap_or(at.date),
+        TimeColumns::One(at, _) | TimeColumns::Between(at, _) => at.time.unwrap_or(at.date),
         TimeColumns::Hour { hour, .. } => *hour,
-        TimeColumns::Between(..) | TimeColumns::Day { .. } => return Ok(()),
+        TimeColumns::Day { .. } => return Ok(()),
+    };
+    let end_column = match when {
+        TimeColumns::Between(_, end) => Some(end.time.unwrap_or(end.date)),
+        _ => None,
     };
     if table.role(column).is_some() || table.known.is_some() {
         return Ok(());
@@ -84,7 +88,8 @@ pub(in crate::layout) fn review(
         let at = TimeCell::new(table, date, time);
         let stamps = Stamps::read(table, &TimeColumns::One(at, IntervalLabel::Start), order);
         let relation = relation(table, column, own, other, &stamps, zone);
-        if relation != Relation::Compatible {
+        let is_rival = end_column.is_none() || rivals_both_ends(table, relation, own, &stamps);
+        if relation != Relation::Compatible && is_rival {
             columns.push((other, stamps.step));
             worst = worst.max(relation);
         }
@@ -98,6 +103,13 @@ pub(in crate::layout) fn review(
 
     // A draft goes on with the first, and irregular times would raise needless questions.
     columns.sort_by_key(|(_, step)| !STEPS.contains(step));
+    if let Some(end) = end_column {
+        // Nor does it go on with a start that has lost its end.
+        columns.sort_by_key(|(other, _)| *other == column);
+        if end != column {
+            columns.push((end, own.step));
+        }
+    }
     let names = columns.iter().map(|(column, _)| table.names[*column].clone());
     let point = Point::Times(names.collect());
 
@@ -109,7 +121,9 @@ pub(in crate::layout) fn review(
                 .unwrap_or("UTC");
             format!("{name}, read in the time zone {zone}, contradicts {others}")
         }
-        Relation::Unrelated if table.saved.is_none() => format!("{name} and {others} give different times"),
+        Relation::Unrelated if table.saved.is_none() || end_column.is_some() => {
+            format!("{name} and {others} give different times")
+        }
         _ => {
             // A saved layout has chosen its columns.
             let reason = Reason::Stated.only_if(table.saved.is_some());
@@ -120,6 +134,13 @@ pub(in crate::layout) fn review(
     };
     let advice = Advice::layout(r#"`columns` that has "start" or "end" for the right one"#);
     Err(table.ask(point, finding, advice))
+}
+
+/// Whether another column may be meant instead of a named start and end. The irregular times at which rows were
+/// stored aren't. Under a saved layout, only finer times are, since it would drop rows as repeated.
+fn rivals_both_ends(table: &Candidate<'_>, relation: Relation, own: &Stamps, other: &Stamps) -> bool {
+    let is_open = table.saved.is_none() || other.step < own.step;
+    relation >= Relation::Unrelated && STEPS.contains(&other.step) && is_open
 }
 
 fn relation(

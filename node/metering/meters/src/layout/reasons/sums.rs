@@ -180,8 +180,9 @@ impl<'a> Review<'a> {
         // Members beside their total may have the same profile.
         let totals = table.headings.iter().filter(|heading| heading.is_total()).count();
         let has_total = are_meters && totals > sum.iter().filter(|one| self.heading(one).is_total()).count();
-        // So may the meters of a saved layout, which are not added up.
-        let are_assigned = are_meters && sum.iter().all(|one| one.is_listed);
+        // So may the meters of a saved layout or of a study, which are not added up.
+        let are_expected = are_meters && sum.iter().any(|one| table.is_expected_meter(one.column));
+        let are_assigned = are_expected || are_meters && sum.iter().all(|one| one.is_listed);
         let repeats = if has_total || are_assigned {
             Repeats::Allowed
         } else {
@@ -193,7 +194,7 @@ impl<'a> Review<'a> {
         }
         self.sums_beside_parts(sum, notes)?;
 
-        if sum.iter().all(|one| one.is_listed) {
+        if are_expected || sum.iter().all(|one| one.is_listed) {
             return Ok(());
         }
         if are_meters {

@@ -32,18 +32,18 @@ pub(in crate::layout) fn unread(
 
     let is_unread = |column: &usize| {
         let heading = &table.headings[*column];
-        let is_figure = || {
-            table.is_numeric(*column)
-                && (heading.may_be_energy()
-                    || heading.is_derived()
-                    || heading.is_counter()
-                    || table.has_fractions(*column))
+        // A price file's areas may be numbers under a heading such as `Price zone`.
+        let is_named_as_figure =
+            !table.is_series && (heading.may_be_energy() || heading.is_derived() || heading.is_counter());
+        let is_figure = || table.is_numeric(*column) && (is_named_as_figure || table.has_fractions(*column));
+        // They may also be in any describing column, of which a layout may have left several.
+        let is_free = if descriptors.has(*column) {
+            table.is_series
+        } else {
+            table.role(*column).is_none()
         };
-        // A layout may have left several areas of a price file.
-        let is_free = !descriptors.has(*column) || table.is_series && descriptors.kinds.contains(column);
         !read.contains(column)
             && is_free
-            && table.role(*column).is_none()
             && table.varies(*column)
             && !is_figure()
             && table.written(*column).is_none()
@@ -80,14 +80,32 @@ pub(in crate::layout) fn ask_about_ids(
     Ok(())
 }
 
-/// If sampled rows have the same time and type, the question about the column in which they all differ.
+/// If sampled rows have the same time and type, the question about the column in which they all differ. It
+/// waits for two values that conflict, unless it is about a series' meters, which never do.
 pub(in crate::layout) fn conflict_question(
     table: &Candidate<'_>,
     unread: &[usize],
     when: &TimeColumns,
     descriptors: &Descriptors,
     registers: &Registers,
-) -> Option<Error> {
+) -> Result<Option<Error>, Error> {
+    let Some(column) = separating_column(table, unread, when, descriptors, registers) else {
+        return Ok(None);
+    };
+    let question = question(table, column, &table.texts(column));
+    if descriptors.meter == Some(column) || descriptors.register == Some(column) {
+        return Err(question);
+    }
+    Ok(Some(question))
+}
+
+fn separating_column(
+    table: &Candidate<'_>,
+    unread: &[usize],
+    when: &TimeColumns,
+    descriptors: &Descriptors,
+    registers: &Registers,
+) -> Option<usize> {
     if unread.is_empty() {
         return None;
     }
@@ -122,11 +140,8 @@ pub(in crate::layout) fn conflict_question(
                 .values()
                 .all(|rows| rows.iter().any(|row| row.get(**column) != rows[0].get(**column)))
     };
-    let column = *unread
-        .iter()
-        .filter(separates)
-        .min_by_key(|column| table.texts(**column).len())?;
-    Some(question(table, column, &table.texts(column)))
+    let columns = unread.iter().filter(separates).copied();
+    columns.min_by_key(|column| table.texts(*column).len())
 }
 
 fn question(table: &Candidate<'_>, column: usize, texts: &BTreeSet<&str>) -> Error {

@@ -6,7 +6,6 @@ use super::Series;
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Point, Reason};
 use crate::base::energy::Flow;
-use crate::base::key::Key;
 use crate::heading::quantity::Quantity;
 use crate::layout::candidate::Candidate;
 use crate::layout::{Notes, has_minus};
@@ -114,6 +113,6 @@ fn negative_is_drawn(table: &Candidate<'_>, one: &Series, numbers: &[Option<f64>
         let advice = Advice::layout(r#"negative = "drawn" or "fed-in" in its entry of `columns`"#);
         return Assumption::inferred(point, what, advice);
     }
-    Assumption::inferred(table.point([one.column]), what, Advice::set(Key::Flow, "drawn"))
+    Assumption::inferred(table.point([one.column]), what, Advice::layout("`columns`"))
         .because(Reason::Stated.only_if(one.is_flow_stated))
 }

@@ -111,6 +111,7 @@ impl Series {
         }
 
         let heading = &table.headings[column];
+        let listed_flow = table.listed(column).and_then(|values| values.flow);
         let (label, flow) = if let Some(flow) = heading.flow() {
             let without_number = heading
                 .label
@@ -127,8 +128,8 @@ impl Series {
                 .or(heading.unit())
                 .or(options.unit)
                 .or(title.unit),
-            flow: flow.or(options.flow),
-            is_flow_stated: options.flow.is_some(),
+            flow: listed_flow.or(flow).or(options.flow),
+            is_flow_stated: listed_flow.or(options.flow).is_some(),
             positive_is_fed_in: stated_sign(table, column),
             unit_column: descriptors.units.first().copied(),
             quality_column: descriptors.qualities.first().copied(),
@@ -231,6 +232,7 @@ pub(super) fn classify(numeric: NumericColumns<'_>, notes: &mut Notes) -> (Vec<S
     let mut all: Vec<Series> = columns.iter().map(|column| describe(numeric, *column)).collect();
     infer_drawn(table, &mut all, notes);
 
+    let are_all_expected = all.len() > 1 && all.iter().all(|one| table.is_expected_meter(one.column));
     let is_known = |one: &Series| {
         let heading = &table.headings[one.column];
         let has_cell_unit = table.cells(one.column).any(|cell| split_unit(cell).1.is_some());
@@ -239,6 +241,7 @@ pub(super) fn classify(numeric: NumericColumns<'_>, notes: &mut Notes) -> (Vec<S
             || heading.may_be_energy()
             || heading.meter.is_some()
             || has_cell_unit
+            || are_all_expected
             || title.meter_above(one.column).is_some() && heading.label.is_empty()
             || title.unit_above(one.column).is_some()
     };
@@ -257,8 +260,10 @@ pub(super) fn classify(numeric: NumericColumns<'_>, notes: &mut Notes) -> (Vec<S
     };
     let (mut found, unknown): (Vec<_>, Vec<_>) = all.into_iter().partition(is_taken);
 
-    // The user's direction overrides the heading of a single column.
-    if let ([one], Some(flow)) = (&mut found[..], table.user.flow) {
+    // The user's direction settles a single column. `reasons::options` asks if the file is sure of the other.
+    if let ([one], Some(flow)) = (&mut found[..], table.user.flow)
+        && !table.has_own_flow(one.column)
+    {
         one.flow = Some(flow);
         one.is_flow_stated = true;
     }
@@ -376,6 +381,26 @@ pub(super) fn name_meters(table: &Candidate<'_>, series: &mut [Series]) {
             };
             one.meter = Some(name.clone());
         }
+    }
+}
+
+/// Columns that are all named after meters that the caller looks for are these meters, whatever else their
+/// words may mean. That needs a stated direction, since `Load` and `PV` may also be a house's two columns.
+pub(super) fn name_expected_meters(table: &Candidate<'_>, series: &mut [Series]) {
+    let is_expected = |one: &Series| !one.is_listed && table.is_expected_meter(one.column);
+    if series.len() < 2 || table.given.given_flow().is_none() || !series.iter().all(is_expected) {
+        return;
+    }
+
+    for one in series {
+        let name = &table.names[one.column];
+        let is_whole = table.given.expected_meters.contains(name);
+        let id = if is_whole {
+            name
+        } else {
+            &table.headings[one.column].label
+        };
+        one.meter = Some(id.clone());
     }
 }
 

@@ -4,9 +4,12 @@ use super::NumericColumns;
 use crate::heading::exclusions::Exclusion;
 use crate::heading::{Heading, measurement};
 use crate::layout::candidate::Candidate;
+use crate::layout::clean;
 
 /// Fewer numbers may count up by chance.
 const MIN_NUMBERED_ROWS: usize = 4;
+/// No meter measures the same gigawatt-hour in every interval.
+const MIN_CODE_DIGITS: usize = 10;
 
 /// Why a column of numbers is certainly no metered electricity.
 pub(super) fn exclusion(numeric: NumericColumns<'_>, column: usize) -> Option<&'static str> {
@@ -25,6 +28,8 @@ pub(super) fn exclusion(numeric: NumericColumns<'_>, column: usize) -> Option<&'
         Some("its unit is not one of active energy")
     } else if is_plain && numeric.columns.len() > 1 && counts_rows(table, column) {
         Some("row number")
+    } else if is_plain && numeric.columns.len() > 1 && is_constant_code(table, column) {
+        Some("the same code in every row")
     } else if is_plain
         && heading.is_identifier()
         && heading.meter.is_none()
@@ -35,6 +40,14 @@ pub(super) fn exclusion(numeric: NumericColumns<'_>, column: usize) -> Option<&'
     } else {
         None
     }
+}
+
+fn is_constant_code(table: &Candidate<'_>, column: usize) -> bool {
+    let is_code = |cell: &str| {
+        let digits = clean(cell);
+        digits.len() >= MIN_CODE_DIGITS && digits.bytes().all(|byte| byte.is_ascii_digit())
+    };
+    table.cells(column).next().is_some_and(is_code) && !table.varies(column)
 }
 
 /// Whether a column grows by 1 in each of the first rows.

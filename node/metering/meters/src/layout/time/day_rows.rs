@@ -2,10 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use crate::base::advice::Advice;
+use crate::base::decision::{Key, Point};
+use crate::base::error::Error;
 use crate::base::text::words;
 use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
-use crate::layout::{DAY, HOUR, QUARTER_HOUR};
+use crate::layout::candidate::Candidate;
+use crate::layout::{DAY, HOUR, MINUTE, QUARTER_HOUR, SHORTEST_DAY, STEPS};
+use crate::options::{self, Column};
 
 /// A day has at least this many columns: its hours when clocks go forward.
 const MIN_COLUMNS: usize = 23;
@@ -23,6 +28,9 @@ pub(crate) struct Times {
     pub(crate) rival: Option<usize>,
 }
 
+/// The day on which clocks go back.
+const LONGEST_DAY: i64 = 25 * HOUR;
+
 /// A column whose heading has a number.
 struct Numbered {
     column: usize,
@@ -32,6 +40,55 @@ struct Numbered {
 /// The times of the columns, if their headings are times of day or plain numbers of intervals.
 pub(in crate::layout) fn times(names: &[String]) -> Option<Times> {
     by_clock(names).or_else(|| by_number(names))
+}
+
+/// The times of the columns that the layout's `intervals` name, if the table has these.
+pub(in crate::layout) fn stated(table: &Candidate<'_>) -> Result<Option<Times>, Error> {
+    let Some([first, last]) = &table.options.intervals else {
+        return Ok(None);
+    };
+    let start = table.names.iter().position(|name| options::matches(first, name));
+    let end = table.names.iter().rposition(|name| options::matches(last, name));
+    let Some((start, end)) = start.zip(end) else {
+        return Ok(None);
+    };
+
+    // A flag may stand beside each value.
+    let has_values = |column: &usize| match table.role(*column) {
+        Some(role) => matches!(role, Column::Values(_)),
+        None => table.is_empty(*column) || table.is_numeric(*column),
+    };
+    let columns = Vec::from_iter((start..=end).filter(has_values));
+    let count = i64::try_from(columns.len()).unwrap_or_default();
+    let fills_day = |step: &i64| (SHORTEST_DAY..=LONGEST_DAY).contains(&(count * step));
+    let given_step = table
+        .options
+        .step_minutes
+        .map(|minutes| i64::from(minutes) * MINUTE);
+    let Some(step) = STEPS.into_iter().chain(given_step).find(fills_day) else {
+        let finding = format!(
+            "the {count} columns of numbers from {first} to {last} are not the intervals of a whole day"
+        );
+        let advice =
+            Advice::layout("other `intervals`, or `columns` that ignore those among them that are none");
+        return Err(table.ask(Point::Other, finding, advice));
+    };
+    if given_step.is_some_and(|given| given != step) {
+        let finding =
+            format!("the {count} columns from {first} to {last} have another step than the options say");
+        let advice = Advice::set(Key::Step, step / MINUTE);
+        return Err(table.ask(Point::Other, finding, advice));
+    }
+
+    Ok(Some(Times {
+        columns: columns
+            .into_iter()
+            .zip((0..).map(|number| number * step))
+            .collect(),
+        step,
+        is_counted: count * step > DAY,
+        rival: None,
+    }))
 }
 
 /// `00:00-00:15`, `00:00`; or `00:15` to `24:00`, which name ends. They may be in brackets.
@@ -91,6 +148,22 @@ fn by_number(names: &[String]) -> Option<Times> {
 
 /// Numbers with a unit, a direction or a word for an interval: `kWh_1` to `kWh_48`, `HH01`, `Period 1 (kWh)`.
 pub(super) fn named(names: &[String], is_ignored: impl Fn(usize) -> bool) -> Option<Times> {
+    let mut found = runs(names, is_ignored).filter_map(|(pattern, times)| {
+        let heading = Heading::read(&pattern.replace('*', " "));
+        heading.is_interval_value().then_some(times)
+    });
+    let times = found.next()?;
+    Some(Times {
+        rival: found.next().and_then(|other| other.columns.into_keys().next()),
+        ..times
+    })
+}
+
+/// The patterns of headings whose numbers could count a day's intervals, each with the times that they would be.
+pub(in crate::layout) fn runs(
+    names: &[String],
+    is_ignored: impl Fn(usize) -> bool,
+) -> impl Iterator<Item = (String, Times)> {
     let mut runs = BTreeMap::<_, Vec<_>>::new();
     for (column, name) in names
         .iter()
@@ -101,17 +174,8 @@ pub(super) fn named(names: &[String], is_ignored: impl Fn(usize) -> bool) -> Opt
             runs.entry(pattern).or_default().push(Numbered { column, number });
         }
     }
-
-    let mut found = runs.into_iter().filter_map(|(pattern, numbers)| {
-        let times = counted(numbers)?;
-        let heading = Heading::read(&pattern.replace('*', " "));
-        heading.is_interval_value().then_some(times)
-    });
-    let times = found.next()?;
-    Some(Times {
-        rival: found.next().and_then(|other| other.columns.into_keys().next()),
-        ..times
-    })
+    runs.into_iter()
+        .filter_map(|(pattern, numbers)| Some((pattern, counted(numbers)?)))
 }
 
 /// `kWh_*` and 7 for `kWh_7`.

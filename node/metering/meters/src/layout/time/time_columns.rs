@@ -328,7 +328,21 @@ fn replaces_hours(table: &Candidate<'_>, timestamp: usize, date: usize, hour: us
 }
 
 /// Which columns say when (manual, "Several columns of times"). The label of a single time is provisional.
-pub(in crate::layout) fn choose(table: &Candidate<'_>, found: &Found) -> Option<TimeColumns> {
+/// `intervals` are the columns of a day that the layout names.
+pub(in crate::layout) fn choose(
+    table: &Candidate<'_>,
+    found: &Found,
+    intervals: Option<day_rows::Times>,
+) -> Option<TimeColumns> {
+    if let Some(times) = intervals {
+        let date = found.stated_day(table)?;
+        return Some(TimeColumns::Day { date, times });
+    }
+    let is_period = |column: &usize| matches!(table.role(*column), Some(Column::Role(Role::Period)));
+    if let Some(period) = table.columns().find(is_period) {
+        return Some(numbered(found.stated_day(table)?, period));
+    }
+
     let mut found = found.clone();
     if let Some(hour) = found.hour
         && !has_role(table, &found.timestamps)
@@ -381,6 +395,12 @@ pub(in crate::layout) fn choose(table: &Candidate<'_>, found: &Found) -> Option<
 }
 
 impl Found {
+    /// The column of dates that the layout names, or else the first.
+    fn stated_day(&self, table: &Candidate<'_>) -> Option<usize> {
+        let columns = self.dates.iter().chain(&self.timestamps).map(|one| one.column);
+        columns.min_by_key(|column| table.role(*column).is_none())
+    }
+
     /// Removes the timestamps that don't give each row's time.
     fn narrow_timestamps(&mut self, table: &Candidate<'_>) {
         if has_role(table, &self.times) && !self.dates.is_empty() && !has_role(table, &self.timestamps) {

@@ -488,6 +488,7 @@ impl<'a, 'b> Booking<'a, 'b> {
         self.check()?;
         self.check_houses(report)?;
         report.problems.sort_by_key(|problem| problem.line);
+        self.report_energy(report);
 
         // Sources of the same table and rank add up, so a group of only those needs no search for repeats.
         let kind = |source: &usize| {
@@ -509,15 +510,22 @@ impl<'a, 'b> Booking<'a, 'b> {
         Ok(())
     }
 
-    /// Adds a source's energy to the report, and lists the source if any of its values were dropped.
+    /// Adds the energy of each heading, register and meter to the report.
+    fn report_energy(&self, report: &mut Report) {
+        // Several tables may feed one series, whose energy counts once.
+        let mut parts = BTreeSet::new();
+        for entry in self.entries.iter().filter(|entry| entry.booked.last().is_some()) {
+            let source = &entry.source;
+            parts.extend([&source.heading, &source.register, &source.meter].map(|key| (key, entry.series)));
+        }
+        for (key, series) in parts {
+            *report.energy_of.entry(key.clone()).or_default() += self.into.gross(series);
+        }
+    }
+
+    /// Lists a source if any of its values were dropped.
     fn report_outcome(&self, entry: &Entry, report: &mut Report) {
         let source = &entry.source;
-        if entry.booked.last().is_some() {
-            for key in BTreeSet::from([&source.heading, &source.register, &source.meter]) {
-                *report.energy_of.entry(key.clone()).or_default() += self.into.gross(entry.series);
-            }
-        }
-
         if let Some(better) = entry.yielded_to {
             let better = &self.entries[better].source.name;
             let reason = match entry.booked.range() {

@@ -117,13 +117,15 @@ impl Clues<'_> {
             None => self.by_meter(point, report),
         };
 
+        // The option would contradict such a heading.
+        let is_named_by_heading = basis == Basis::Named && Heading::read(self.heading).flow().is_some();
         Direction {
             flow,
             basis,
             meter: meter.to_owned(),
             is_part: words.is_part(),
             point: own_point,
-            follows_option: row_flow.is_none(),
+            follows_option: row_flow.is_none() && !is_named_by_heading,
         }
     }
 

@@ -55,7 +55,11 @@ impl RowReader {
         options: &Options,
         table: usize,
     ) -> Self {
-        let meter = options.meter.as_deref().or(title.meter.as_deref());
+        // The layout's line for the title's id is more specific than its `meter`.
+        let meter = match &title.meter {
+            Some(id) if options.meters.contains_key(id) => Some(id.as_str()),
+            id => options.meter.as_deref().or(id.as_deref()),
+        };
         let places = Places::new(table, meter, name, options.lists_values());
         Self {
             cells: Cells::new(&layout, header, places, options.unit),

@@ -331,8 +331,10 @@ impl Places {
         } else {
             Some(&row.meter)
         };
-        let meter = own_meter.unwrap_or(&self.meter);
-        if own_meter.is_none() && self.is_after_file {
+        let meter_in_file = own_meter.unwrap_or(&self.meter);
+        let new_id = layout.new_ids.get(meter_in_file);
+        let meter = new_id.unwrap_or(meter_in_file);
+        if own_meter.is_none() && new_id.is_none() && self.is_after_file {
             out.report.called = Some(meter.clone());
         }
         let name = [of_row.label, heading, "the table"]
@@ -350,7 +352,7 @@ impl Places {
             name,
             heading,
             key: key.as_deref(),
-            meter,
+            meter: meter_in_file,
             has_own_meter: own_meter.is_some(),
         };
         let direction = clues.decide(layout, out.report);

@@ -187,7 +187,8 @@ impl<'a> Wording<'a> {
         };
 
         let advice = format!(
-            "If {mistake}, clear the values with this command, and import their files again with --flow {flow}"
+            "If {mistake}, import their files again with --flow {flow}, and also with the layout that the import prints \
+             if a heading says otherwise. First clear the values with this command"
         );
         let clear = Command::new("import").option("clear", side);
         vec![Remedy::new(advice).run(self.with_period(clear, first, last))]
