@@ -125,7 +125,9 @@ fn a_plain_import_says_what_it_booked_and_what_it_left_out() {
     node.import(&["--meter", "mill"], &[&file("0,400")]);
 
     let notes = node.import(&["--meter", "mill"], &[&file("0,300")]).notes;
-    let [summary, left_out, total] = Vec::from_iter(notes.lines())[..] else {
+    // A slow import also shows its progress.
+    let lines = Vec::from_iter(notes.lines().filter(|line| !line.contains('%')));
+    let [summary, left_out, total] = lines[..] else {
         panic!("{notes}");
     };
     assert!(summary.says(phrase!("kWh drawn, 1 meter")), "{notes}");

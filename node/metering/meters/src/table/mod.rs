@@ -386,8 +386,8 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
         rows: &mut Lookahead<'_>,
     ) -> Result<Option<Error>, Error> {
         if self.options.intervals.is_none()
-            && !has_day_columns(&row.cells)
             && let Some(line) = unread_shapes::intervals_line(row, below)
+            && !has_day_columns(&row.cells)
         {
             let condition = "If the numbered columns are the intervals of each day";
             let hint = format!("{condition}, replace their lines with {line}");

@@ -109,6 +109,7 @@ impl MeterValues {
         let mut entries = Vec::new();
         for (entry, files) in community.files.iter().enumerate() {
             let mut layout = community.layout_of(files, folder)?;
+            layout.expected_meters = wanted.iter().map(|id| (*id).to_owned()).collect();
             if community.allows_guesses {
                 layout.allow_guesses();
             }

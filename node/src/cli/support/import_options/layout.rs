@@ -94,7 +94,6 @@ impl Layout {
         given.options.meter = given.options.meter.or(base.options.meter);
         given.options.usual_zone = base.options.usual_zone;
         given.strict = base.strict;
-        given.expected_meters = base.expected_meters;
         Ok(given)
     }
 

@@ -7,7 +7,6 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
 use super::Community;
-use super::assignment::meters_of;
 use crate::Error;
 
 /// An entry in `files`.
@@ -72,12 +71,6 @@ impl Community {
         };
         layout.options.usual_zone.clone_from(&self.time_zone);
         layout.strict = self.strict;
-        layout.expected_meters = self
-            .member
-            .iter()
-            .flat_map(meters_of)
-            .map(str::to_owned)
-            .collect();
         Ok(layout)
     }
 }

@@ -187,8 +187,8 @@ impl<'a> Wording<'a> {
         };
 
         let advice = format!(
-            "If {mistake}, import their files again with --flow {flow}, and also with the layout that the import prints \
-             if a heading says otherwise. First clear the values with this command"
+            "If {mistake}, import their files again with --flow {flow}. Where the files name a direction, only a layout's \
+             `columns` or `registers` override it. First clear the values with this command"
         );
         let clear = Command::new("import").option("clear", side);
         vec![Remedy::new(advice).run(self.with_period(clear, first, last))]
