@@ -183,6 +183,14 @@ fn a_layout_names_the_columns_of_a_days_intervals() {
 }
 
 #[test]
+fn columns_of_reactive_energy_are_never_suggested_as_intervals() {
+    let headings = Vec::from_iter((1..=48).map(|number| format!("kVArh_{number}"))).join(";");
+    let file = format!("date;{headings}\n01.06.2026;{}\n", ["0,5"; 48].join(";"));
+    let refusal = try_read("a.csv", file.as_bytes(), SURE).err().expect("refused");
+    assert!(!refusal.to_string().contains("intervals = "), "{refusal}");
+}
+
+#[test]
 fn a_layout_names_the_column_of_period_numbers() {
     let rows = (0..96).map(|at| format!("01.06.2026;{};{}\n", at + 1, kwh(load(at))));
     let file = format!("date;qx;consumption (kWh)\n{}", String::from_iter(rows));

@@ -55,6 +55,7 @@ use crate::base::number::{Decimal, starts_with_digit};
 pub(crate) use crate::base::step::{SHORTEST_DAY, STEPS, stated_step, step_in};
 use crate::base::timestamp::{DateOrder, LocalTime, ParsedTime};
 use crate::counters::CounterOptions;
+use crate::heading::Heading;
 use crate::output::report::Skipped;
 use crate::saved::SavedTable;
 use candidate::Candidate;
@@ -267,8 +268,14 @@ pub(crate) fn has_day_columns(names: &[String]) -> bool {
 }
 
 /// The first and the last of the headings that count to a day's number of intervals, such as `ea1` to `ea96`.
+/// `None` if they name something else, such as reactive energy, or if other headings are known as intervals.
 pub(crate) fn possible_intervals(names: &[String]) -> Option<[&str; 2]> {
-    let times = day_rows::runs(names, |_| false).next()?.1;
+    let may_be_energy = |pattern: &str| Heading::read(&pattern.replace('*', " ")).foreign.is_none();
+    let (_, times) = day_rows::runs(names, |_| false).find(|(pattern, _)| may_be_energy(pattern))?;
+    if day_rows::named(names, |_| false).is_some() {
+        return None;
+    }
+
     let (first, _) = times.columns.first_key_value()?;
     let (last, _) = times.columns.last_key_value()?;
     Some([names[*first].trim(), names[*last].trim()])

@@ -39,13 +39,11 @@ pub(in crate::layout) fn unused(table: &Candidate<'_>, found: &Found, when: &Tim
         !table.is_numeric(*column) || is_unix_time() && !table.headings[*column].may_be_energy()
     };
     let taken = when.columns();
+    let is_free = |column: &usize| !taken.contains(column) && table.role(*column).is_none();
     let written = found.dates.iter().chain(&found.times).chain(&found.timestamps);
-    let times = written.map(|one| one.column).filter(is_time);
+    let times = written.map(|one| one.column).filter(is_free).filter(is_time);
     let hour = found.hour.filter(|hour| !table.headings[*hour].may_be_energy());
-    times
-        .chain(hour)
-        .filter(|column| !taken.contains(column) && table.role(*column).is_none())
-        .collect()
+    times.chain(hour.filter(is_free)).collect()
 }
 
 /// Asks which times are meant if another column would place the values elsewhere.

@@ -147,7 +147,7 @@ fn by_number(names: &[String]) -> Option<Times> {
 }
 
 /// Numbers with a unit, a direction or a word for an interval: `kWh_1` to `kWh_48`, `HH01`, `Period 1 (kWh)`.
-pub(super) fn named(names: &[String], is_ignored: impl Fn(usize) -> bool) -> Option<Times> {
+pub(in crate::layout) fn named(names: &[String], is_ignored: impl Fn(usize) -> bool) -> Option<Times> {
     let mut found = runs(names, is_ignored).filter_map(|(pattern, times)| {
         let heading = Heading::read(&pattern.replace('*', " "));
         heading.is_interval_value().then_some(times)
