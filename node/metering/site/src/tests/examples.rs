@@ -168,7 +168,11 @@ fn a_start_with_a_stale_clock_keeps_the_energy_of_the_outage() {
         for n in 0..=60 {
             rig.site.record(0, 9_000 + n, When::Now, stale_ms + n * MINUTE);
         }
-        assert_eq!(rig.sum(), booked_wh, "the epoch of the apparent jump has no total");
+        assert_eq!(
+            rig.sum(),
+            booked_wh,
+            "the epoch of the apparent jump has no total"
+        );
         let boot_ms = START + 20 * EPOCH;
         assert!(
             rig.site

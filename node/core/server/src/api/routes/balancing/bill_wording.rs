@@ -188,7 +188,8 @@ impl<'a> Wording<'a> {
         };
 
         let advice = format!(
-            "If {mistake}, clear the values with this command, and import their files again with --flow {flow}"
+            "If {mistake}, import their files again with --flow {flow}. Where the files name a direction, only a layout's \
+             `columns` or `registers` override it. First clear the values with this command"
         );
         let clear = Command::new("import").option("clear", side);
         vec![Remedy::new(advice).run(self.with_period(clear, first, last))]
