@@ -35,6 +35,7 @@ async fn import_file(session: &Session, path: PathBuf, text: &str) -> Booked {
     let surveyor = Surveyor {
         skip_bad: false,
         fuse: 63,
+        explains: false,
         reporter: session.reporter().clone(),
     };
     let survey = surveyor
@@ -53,6 +54,7 @@ async fn import_file(session: &Session, path: PathBuf, text: &str) -> Booked {
         clock: survey.review.clock(),
         may_overlap: survey.review.may_overlap,
         has_partial_values: survey.review.has_partial_values,
+        exceeded_fuse: survey.review.exceeded_fuse(),
     };
     let consent = Consent {
         accepted: Accepted::default(),

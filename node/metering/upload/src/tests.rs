@@ -37,6 +37,7 @@ fn survey(text: &str, skip_bad: bool) -> (Result<Survey<()>, Error>, Receiver<Ev
     let surveyor = Surveyor {
         skip_bad,
         fuse: 63,
+        explains: false,
         reporter,
     };
 
@@ -100,6 +101,7 @@ fn files_that_differ_stop_an_import_until_the_cause_is_accepted() {
         clock: Clock::of(None),
         may_overlap: true,
         has_partial_values: false,
+        exceeded_fuse: None,
     };
     let window = sources
         .load(&(FIRST..=FIRST + 3), &mut Overruled::default())

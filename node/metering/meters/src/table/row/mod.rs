@@ -4,6 +4,7 @@
 //! register, whose [`direction`] is decided at its first value. [`run`] and [`regular`] are the fast path for
 //! plain rows.
 
+mod assigned;
 mod cells;
 mod direction;
 mod place;
@@ -55,8 +56,13 @@ impl RowReader {
         options: &Options,
         table: usize,
     ) -> Self {
-        let meter = options.meter.as_deref().or(title.meter.as_deref());
-        let places = Places::new(table, meter, name, options.lists_values());
+        // The layout's line for the title's id is more specific than its `meter`.
+        let meter = match &title.meter {
+            Some(id) if options.meters.contains_key(id) => Some(id.as_str()),
+            id => options.meter.as_deref().or(id.as_deref()),
+        };
+        let mut places = Places::new(table, meter, name, options.lists_values());
+        places.assigned = assigned::meters(options, header, title, name);
         Self {
             cells: Cells::new(&layout, header, places, options.unit),
             fill: layout.fill.clone(),

@@ -1,6 +1,6 @@
 //! Assigns values to registers, and checks the inferred direction and counter mode against them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::direction::{self, Direction, Shape};
 use crate::base::advice::Advice;
@@ -175,6 +175,8 @@ pub(super) struct Places {
     meter: String,
     /// Whether that is only the file's name.
     is_after_file: bool,
+    /// The meters that only the user has named, unless the rows do too.
+    pub(super) assigned: BTreeSet<String>,
     /// Whether the user has listed the columns of values.
     is_listed: bool,
     /// By the cells that tell rows apart.
@@ -197,6 +199,7 @@ impl Places {
             table,
             meter: meter.map_or_else(|| crate::base::text::stem(file), str::to_owned),
             is_after_file: meter.is_none(),
+            assigned: BTreeSet::new(),
             is_listed,
             keys: BTreeMap::new(),
             key: String::new(),
@@ -331,9 +334,15 @@ impl Places {
         } else {
             Some(&row.meter)
         };
-        let meter = own_meter.unwrap_or(&self.meter);
-        if own_meter.is_none() && self.is_after_file {
+        let meter_in_file = own_meter.unwrap_or(&self.meter);
+        let new_id = layout.new_ids.get(meter_in_file);
+        let meter = new_id.unwrap_or(meter_in_file);
+        if own_meter.is_none() && new_id.is_none() && self.is_after_file {
             out.report.called = Some(meter.clone());
+        }
+        let is_renamed = meter != meter_in_file;
+        if is_renamed || row.meter.is_empty() && self.assigned.contains(meter) {
+            out.report.assigned.insert(meter.clone());
         }
         let name = [of_row.label, heading, "the table"]
             .into_iter()
@@ -350,7 +359,7 @@ impl Places {
             name,
             heading,
             key: key.as_deref(),
-            meter,
+            meter: meter_in_file,
             has_own_meter: own_meter.is_some(),
         };
         let direction = clues.decide(layout, out.report);

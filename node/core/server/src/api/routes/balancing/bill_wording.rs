@@ -111,9 +111,10 @@ impl<'a> Wording<'a> {
                 "Have the right values imported, or 0 if there was no energy, and then seal their period. If a label was \
                  a mistake, import the meter's own file again with --replace-label LABEL",
             ),
-            Kind::SpreadValues => {
-                advice("Have the measured values imported or sent, and then seal their period")
-            }
+            Kind::SpreadValues => advice(
+                "Have the measured values imported or sent, and then seal their period. A gap of less than a day counts \
+                 too if it lets a plant feed in at night",
+            ),
             Kind::PeriodNotEnded => advice("Wait until it has ended, or end it with --to last"),
             Kind::AwaitsApproval => vec![
                 Remedy::new(
@@ -187,7 +188,8 @@ impl<'a> Wording<'a> {
         };
 
         let advice = format!(
-            "If {mistake}, clear the values with this command, and import their files again with --flow {flow}"
+            "If {mistake}, import their files again with --flow {flow}. Where the files name a direction, only a layout's \
+             `columns` or `registers` override it. First clear the values with this command"
         );
         let clear = Command::new("import").option("clear", side);
         vec![Remedy::new(advice).run(self.with_period(clear, first, last))]
