@@ -6,6 +6,8 @@ use super::page::Page;
 use super::shell::Shell;
 use crate::common::Plan;
 
+const LABORATORY: &str = "docs/guides/laboratory.md";
+
 /// The part of `docs/guides/hosts.md` that follows the founding.
 #[cfg(target_os = "linux")]
 const CUSTOMERS: &str = "## Customers";
@@ -23,6 +25,29 @@ pub(super) const LOST_SERVER: &str = "## Recover homes that have lost their serv
 fn three_parties_get_from_nothing_to_a_verified_bill() {
     // Only its free ports and its folder are used.
     Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/parties.md"));
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_market_trades_on_while_a_node_joins_and_a_follower_is_cut_off() {
+    Shell::new(&Plan::nodes(5).prepare()).run_drill(&Page::read(LABORATORY));
+}
+
+#[test]
+fn the_laboratory_needs_no_raw_calls_and_no_other_programs() {
+    let page = Page::read(LABORATORY);
+    let examples = page.blocks().into_iter().filter(|block| block.language == "sh");
+    let script = String::from_iter(examples.map(|block| block.body));
+
+    let words = Vec::from_iter(script.split(|c: char| !c.is_alphanumeric()));
+    assert!(words.contains(&"gridseal"), "{script}");
+    for word in ["call", "curl", "json", "sleep", "date", "kill", "pkill", "rm"] {
+        assert!(!words.contains(&word), "{LABORATORY} uses `{word}`");
+    }
+
+    // A request in JSON would need quotes.
+    assert!(!script.contains(['"', '\'']), "{script}");
 }
 
 #[test]
