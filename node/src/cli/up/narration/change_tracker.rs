@@ -93,8 +93,13 @@ impl ChangeTracker {
         self.batch = Batch::after(None, statuses, now);
     }
 
-    /// The lines on faults that have begun or ended.
-    pub(super) fn faults(&mut self, faults: FaultState) -> Vec<String> {
+    /// The lines on faults that have begun or ended. `nodes` are those that `up` still has.
+    pub(super) fn faults(&mut self, mut faults: FaultState, nodes: &[u64]) -> Vec<String> {
+        // A removed node's faults go with it, but it doesn't start again.
+        for state in [&mut self.faults, &mut faults] {
+            state.nodes.retain(|node, _| nodes.contains(node));
+        }
+
         let lines = fault_wording::changes(&self.faults, &faults);
         self.faults = faults;
         lines

@@ -105,7 +105,7 @@ impl Narrator {
     /// Reads the nodes, and prints what has changed. `is_urgent` reports blocks without the usual pauses.
     async fn look(&mut self, is_urgent: bool) {
         while let Ok(faults) = self.observer.states.try_recv() {
-            print(self.tracker.faults(faults));
+            print(self.tracker.faults(faults, &self.faults.roster().ids));
         }
 
         // A call to a paused node would hold up every line until it times out.

@@ -59,7 +59,7 @@ impl Scene {
         faults
             .nodes
             .extend(fault.map(|(node, kind)| (node, [kind].into())));
-        self.tracker.faults(faults)
+        self.tracker.faults(faults, &[1, 2, 3])
     }
 
     /// Lets a second pass, and returns the news.
@@ -208,4 +208,11 @@ fn a_busy_cluster_gets_a_line_every_few_seconds_and_a_removed_node_none() {
         lines.iter().all(|line| line.says_last(phrase!("Certified."))),
         "{lines:?}"
     );
+}
+
+#[test]
+fn a_stopped_node_that_is_removed_does_not_start_again() {
+    let mut scene = Scene::new();
+    assert_eq!(scene.inject(Some((3, FaultKind::Stop))).len(), 1);
+    assert!(scene.tracker.faults(FaultState::default(), &[1, 2]).is_empty());
 }
