@@ -159,6 +159,8 @@ impl Up {
 
     /// Refuses a cluster that doesn't suit the options, before anything is written.
     fn check(&self, found: &Found) -> Result<(), Failure> {
+        self.shape.check_founded(&self.place.data)?;
+
         let cluster = &found.cluster;
         if self.market && self.shape.epoch_ms > Some(market::LONGEST_EPOCH_MS) {
             return Err(Failure::usage(format!(

@@ -8,7 +8,6 @@ use causes::{Command, Failure};
 use clap::Args;
 use config::{Cluster, SHIPPED, Tls, identity};
 use gridseal_client::address::is_loopback;
-use ledger::Genesis;
 use local_cluster::faults::{duration, read_duration};
 use terminal::errln;
 
@@ -45,7 +44,6 @@ impl Shape {
         }
 
         if identity::genesis_path(data).exists() {
-            self.check_founded(&identity::load_genesis(data)?, data)?;
             // The copy of a founded cluster changes as members come and go.
             if let Some(count) = count.take()
                 && found.file != Some(copy::path(data))
@@ -65,7 +63,13 @@ impl Shape {
         Ok(cluster_file::find(Some(&file), &found.connector)?)
     }
 
-    fn check_founded(&self, genesis: &Genesis, data: &Path) -> Result<(), Failure> {
+    /// Refuses another shape than that with which the cluster in `data` was founded.
+    pub(super) fn check_founded(&self, data: &Path) -> Result<(), Failure> {
+        if !identity::genesis_path(data).exists() {
+            return Ok(());
+        }
+
+        let genesis = identity::load_genesis(data)?;
         let founders = genesis.nodes.len();
         if let Some(count) = self.nodes
             && usize::from(count) != founders
