@@ -100,6 +100,7 @@ fn no_node_outlives_down_or_a_killed_up_and_the_next_up_works() {
     lab.ok("down");
     let said = lab.ends(2, "up --detach --epoch 1m");
     assert!(said.says(phrase!("founded with epochs of 5s")), "{said}");
+    assert!(!lab.0.path("data/up.old").exists(), "a refusal keeps the log");
 
     lab.ok("up --detach --no-demo");
     lab.kill_up();
@@ -214,6 +215,11 @@ fn nodes_come_and_go_and_everything_follows() {
     lab.await_log(phrase!("Node 2 has left"));
     assert_eq!(lab.running(), [3]);
     assert_eq!(lab.cluster("cluster.toml"), users_file);
+
+    // One of two voters is no quorum, so only the admin can link the last one to the genesis.
+    lab.ok("book ann --drawn 700Wh --at 8 --seal");
+    lab.ok("bill ann --at 8 --wait --timeout 60 --out ann");
+    lab.ok("verify ann.proof.json --genesis data/genesis.json");
 
     for up in ["up", "up --cluster cluster.toml"] {
         lab.ok("down");

@@ -1,5 +1,7 @@
 //! `gridseal member endorse`: an admin signs the sets of voters that a verifier can't link to the genesis.
 
+use std::path::Path;
+
 use admin::members::endorsement::unlinked;
 use admin::signing;
 use causes::Failure;
@@ -14,17 +16,7 @@ use crate::cli::support::client;
 
 pub(super) async fn run(session: &Session, options: &AdminOptions) -> Result<(), Failure> {
     let node_count = options.node_count(session.connector())?;
-    let Unlinked { voters: sets, admins } = unlinked(session, node_count).await?;
-    for voters in &sets {
-        let voters = voters.clone();
-        let admins = admins.clone();
-        signing::submit(
-            session,
-            &options.data(),
-            ledger::Action::Endorse { voters, admins },
-        )
-        .await?;
-    }
+    let Unlinked { voters: sets, admins } = sign(session, &options.data(), node_count).await?;
     let left = if sets.is_empty() {
         0
     } else {
@@ -55,4 +47,15 @@ pub(super) async fn run(session: &Session, options: &AdminOptions) -> Result<(),
         _ => outln!("{left} set(s) are not linked yet: more admins must run the same command"),
     }
     Ok(())
+}
+
+/// Endorses the sets that more than half of `node_count` nodes report, and returns them.
+pub(super) async fn sign(session: &Session, data: &Path, node_count: usize) -> Result<Unlinked, Failure> {
+    let sets = unlinked(session, node_count).await?;
+    for voters in &sets.voters {
+        let voters = voters.clone();
+        let admins = sets.admins.clone();
+        signing::submit(session, data, ledger::Action::Endorse { voters, admins }).await?;
+    }
+    Ok(sets)
 }

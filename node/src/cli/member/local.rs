@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use admin::members::TIMEOUT;
-use admin::members::change::{Membership, wait};
+use admin::members::change::{Membership, stays_unendorsed, wait};
 use admin::{cluster_file, dial_out, signing};
 use causes::{Command, Failure, message};
 use config::identity::{self, parse_key_x};
@@ -25,7 +25,7 @@ use session::wait_notice::WaitNotice;
 use session::{Session, leader};
 use terminal::{errln, outln};
 
-use super::warn_if_unendorsed;
+use super::{endorse, warn_if_unendorsed};
 use crate::cli::printed_commands::{Printed as _, reporter};
 use crate::cli::support::admin_options::AdminOptions;
 use crate::cli::support::client::{self, keyless};
@@ -102,7 +102,9 @@ impl<'a> LocalCluster<'a> {
             );
             failure
         })?;
-        warn_if_unendorsed(&self.session).await;
+        if stays_unendorsed(&self.session).await {
+            self.endorse().await;
+        }
         ask::<()>(&mut self.line, &Request::Joined(id)).await?;
 
         let node = joining.node;
@@ -179,8 +181,13 @@ impl<'a> LocalCluster<'a> {
             report = self.sign(Action::RevokeNode { node }).await?;
         }
         wait(&self.session, node, Membership::Gone).await?;
-        warn_if_unendorsed(&self.session).await;
+
+        // The node may still endorse its successors, but its outdated view must not decide what the admin signs.
+        let is_unendorsed = stays_unendorsed(&self.session).await;
         ask::<()>(&mut self.line, &Request::Stop(node)).await?;
+        if is_unendorsed {
+            self.endorse().await;
+        }
 
         let rest = if is_own {
             ", and has stopped"
@@ -190,6 +197,15 @@ impl<'a> LocalCluster<'a> {
             ""
         };
         self.print(&report, &format!("node {node} is no longer a member{rest}"))
+    }
+
+    /// Vouches for the new voters with the admin's key, because no new bill would verify otherwise.
+    async fn endorse(&self) {
+        // The change is complete, so a failure here only leaves the warning with its remedy.
+        if let Ok(view) = leader::wait(&self.session).await {
+            let _ = endorse::sign(&self.session, &self.data, view.status.voters.len()).await;
+        }
+        warn_if_unendorsed(&self.session).await;
     }
 
     /// Returns the response once the change is in force.
