@@ -63,6 +63,16 @@ pub enum Cause {
         /// The sums of the first such hour or half-hour.
         first: Sums,
     },
+    /// A finer file begins or ends within an hour or half-hour that the ledger seems to have as one reading.
+    SplitHour {
+        /// The meter.
+        meter: Arc<str>,
+        /// The file.
+        file: String,
+        /// The file's values that would replace a part of such a reading.
+        #[serde(flatten)]
+        extent: Extent,
+    },
     /// A file that doesn't name its meter would change most of a day's measured values.
     OverwrittenMeter {
         /// The meter that an option or a layout names.
@@ -109,6 +119,7 @@ impl causes::Cause for Cause {
         "replaced-label",
         "missing-values",
         "coarser-values",
+        "split-hour",
         "overwritten-meter",
         "impossible-value",
         "reversed-meter",
@@ -121,6 +132,7 @@ impl causes::Cause for Cause {
             Cause::ReplacedLabel { .. } => "replaced-label",
             Cause::MissingValues { .. } => "missing-values",
             Cause::CoarserValues { .. } => "coarser-values",
+            Cause::SplitHour { .. } => "split-hour",
             Cause::OverwrittenMeter { .. } => "overwritten-meter",
             Cause::ImpossibleValue { .. } => "impossible-value",
             Cause::ReversedMeter { .. } => "reversed-meter",

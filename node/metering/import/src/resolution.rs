@@ -18,7 +18,7 @@ pub(crate) const HOUR: u64 = 4;
 /// The epochs of the readings that the ledger may have as even shares.
 const LENGTHS: [u64; 2] = [HOUR, HOUR / 2];
 /// The even shares of one reading differ by this much, because each is whole watt-hours.
-const MAX_ROUNDING_WH: u64 = 1;
+pub(crate) const MAX_ROUNDING_WH: u64 = 1;
 
 /// What one source has of a meter's energy in one direction, over a few epochs.
 #[derive(Default)]
@@ -88,16 +88,37 @@ fn period_of(epoch: u64, length: u64) -> Range<u64> {
     start..start + length
 }
 
+/// Whether some values of a meter begin or end within a period, and go on outside it. Values that lie wholly
+/// inside are no download's edge, but a correction. `values` gives those of some epochs.
+fn has_edge_in<'w, I>(period: &Range<u64>, values: impl Fn(Range<u64>) -> I) -> bool
+where
+    I: Iterator<Item = &'w Entry>,
+{
+    let has_value = |epoch: u64| values(epoch..epoch + 1).next().is_some();
+    let is_whole = period.clone().all(has_value) && !values(period.clone()).any(|entry| entry.is_cut);
+    !is_whole && (has_value(period.end) || period.start.checked_sub(1).is_some_and(has_value))
+}
+
 /// Removes the values of which another file has the same energy more finely or more completely, and returns
 /// their number.
 pub(crate) fn drop_inferior(window: &mut Window) -> u64 {
+    // An hour that one file refines is gone before it could displace the edge of another.
+    let coarse_or_cut = drop_if(window, is_superior);
+    coarse_or_cut + drop_if(window, is_split_by)
+}
+
+/// Removes each value to which another one of its meter and epoch is preferred, and returns their number.
+fn drop_if(window: &mut Window, is_preferred: impl Fn(&Window, &Entry, &Entry) -> bool) -> u64 {
     let mut inferior = BTreeSet::new();
     for cell in window.entries.chunk_by(Entry::is_same_cell) {
-        for entry in cell
+        if !cell
             .iter()
-            .filter(|entry| entry.is_cut || entry.interval.is_shared())
+            .any(|entry| entry.is_cut || entry.interval.is_shared())
         {
-            if cell.iter().any(|other| is_superior(window, other, entry)) {
+            continue;
+        }
+        for entry in cell {
+            if cell.iter().any(|other| is_preferred(window, other, entry)) {
                 inferior.insert(entry.order);
             }
         }
@@ -109,7 +130,32 @@ pub(crate) fn drop_inferior(window: &mut Window) -> u64 {
     inferior.len() as u64
 }
 
+/// Whether `one` is a share of a measured reading, within which the finer file of `other` begins or ends.
+fn is_split_by(window: &Window, one: &Entry, other: &Entry) -> bool {
+    let reading = one.interval.epochs(one.epoch);
+    let is_finer = other.interval.epochs(other.epoch).count() < reading.clone().count();
+    if !is_finer || window.file(one) == window.file(other) || one.is_cut || one.is_partial || one.estimated {
+        return false;
+    }
+
+    let of_other_file =
+        |epochs| alike(window, other, epochs).filter(|own| window.file(own) == window.file(other));
+    if !window.amount(other).has_label_of(&window.amount(one)) || !has_edge_in(&reading, of_other_file) {
+        return false;
+    }
+
+    // A few quarter-hours are a correction, which must not get lost.
+    let has_value = |epoch: u64| of_other_file(epoch..epoch + 1).next().is_some();
+    let mut hour_before = reading.start.saturating_sub(HOUR)..reading.start;
+    let mut hour_after = reading.end..reading.end + HOUR;
+    hour_before.all(has_value) || hour_after.all(has_value)
+}
+
 fn is_superior(window: &Window, one: &Entry, other: &Entry) -> bool {
+    if !other.is_cut && !other.interval.is_shared() {
+        return false;
+    }
+
     let is_rival =
         window.file(one) != window.file(other) && window.amount(other).overlaps(&window.amount(one));
     if !is_rival || one.is_cut || one.is_partial || one.estimated {
@@ -173,6 +219,16 @@ impl<'a> Comparer<'a> {
         LENGTHS.into_iter().any(|length| {
             let Courses { files, ledger } = self.present(entry, period_of(entry.epoch, length));
             files.refines(&ledger)
+        })
+    }
+
+    /// The entry's hour and half-hour, if the files begin or end within them, and the ledger may have them as one
+    /// reading.
+    pub(crate) fn entered_periods(&self, entry: &Entry) -> impl Iterator<Item = Range<u64>> {
+        let periods = LENGTHS.map(|length| period_of(entry.epoch, length));
+        periods.into_iter().filter(move |period| {
+            has_edge_in(period, |epochs| alike(self.window, entry, epochs))
+                && !self.present(entry, period.clone()).ledger.is_uneven()
         })
     }
 

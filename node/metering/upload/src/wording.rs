@@ -138,6 +138,19 @@ fn report(
                 ))
                 .remedy(remedies.correction("If the files' sums are right, and you have nothing finer"))
         }
+        Cause::SplitHour { meter, file, extent } => {
+            let message = format!(
+                "{file} begins or ends within an hour or half-hour that the ledger seems to have as one reading of {}. It would \
+                 replace only a part, and make the sum wrong: {}, {}",
+                quoted_id(meter),
+                values(extent.values),
+                period(extent, clock)
+            );
+            Report::of(cause, message).remedy(Remedy::new(
+                "Export whole hours, or delete the rows of the incomplete ones. Accept the cause only if the ledger's values are \
+                 quarter-hours that happen to be equal",
+            ))
+        }
         Cause::OverwrittenMeter {
             meter,
             file,
@@ -145,7 +158,7 @@ fn report(
             sums,
         } => {
             let message = format!(
-                "{file} doesn't name its meter, and would change most of a day's measured values of {}: {}, {}, from {} to {}",
+                "{file} doesn't name {}, but would change most of a day's measured values of that meter: {}, {}, from {} to {}",
                 quoted_id(meter),
                 values(extent.values),
                 period(extent, clock),

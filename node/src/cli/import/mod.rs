@@ -60,7 +60,7 @@ pub(super) struct Import {
     seal: bool,
     /// The files are of this further device of their meter, such as 2 for a second inverter. Its energy is
     /// booked in addition, under labels of its own.
-    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(2..), conflicts_with_all = ["clear", "dry_run", "save_layout"])]
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(2..), conflicts_with_all = ["clear", "save_layout"])]
     device: Option<u16>,
     #[command(flatten)]
     settings: Settings,

@@ -1,6 +1,7 @@
 //! Sums up what a plan finds in single values to the causes of a whole import.
 
 mod overwrites;
+mod splits;
 mod turns;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,6 +12,7 @@ use std::sync::Arc;
 use meters::Spike;
 
 use self::overwrites::{ChangedDay, Overwrites};
+use self::splits::{Part, Splits};
 use self::turns::{Turn, Turns};
 use crate::cause::{Cause, Extent, Reversal, Sums};
 use crate::conflicts::Conflicts;
@@ -31,6 +33,7 @@ pub struct Inquiry {
 
 enum Suspicion {
     Overwrite(ChangedDay),
+    Split(Part),
     Turn(Turn),
 }
 
@@ -57,6 +60,7 @@ pub struct Findings {
     /// By meter and the place of the file, with the largest value.
     spikes: BTreeMap<(Arc<str>, usize), (Extent, Spike)>,
     pub(crate) overwrites: Overwrites,
+    pub(crate) splits: Splits,
     pub(crate) turns: Turns,
 }
 
@@ -145,6 +149,13 @@ impl Findings {
                 suspicion: Suspicion::Overwrite(day),
             });
         }
+        for (meter, epochs, part) in self.splits.take_suspects() {
+            inquiries.push(Inquiry {
+                meter,
+                epochs,
+                suspicion: Suspicion::Split(part),
+            });
+        }
         for (meter, epochs, turn) in self.turns.take_suspects() {
             inquiries.push(Inquiry {
                 meter,
@@ -160,6 +171,7 @@ impl Findings {
         let cells = inquiry.epochs.map(|epoch| (epoch, stored_at(epoch)));
         match inquiry.suspicion {
             Suspicion::Overwrite(day) => self.overwrites.judge(&inquiry.meter, &day, cells),
+            Suspicion::Split(part) => self.splits.judge(part, cells),
             Suspicion::Turn(turn) => self.turns.resume(inquiry.meter, turn, cells),
         }
     }
@@ -205,6 +217,7 @@ impl Findings {
         for (meter, (extent, first)) in self.coarser {
             causes.push(Cause::CoarserValues { meter, extent, first });
         }
+        causes.extend(self.splits.into_causes(paths));
         causes.extend(self.overwrites.into_causes(paths));
         for ((meter, place), (extent, largest)) in self.spikes {
             causes.push(Cause::ImpossibleValue {

@@ -199,6 +199,12 @@ impl<'a> Planner<'a> {
             if let Some(sums) = comparer.flattened(entry) {
                 self.findings.add_coarser(window, entry, sums);
             }
+            let is_measured = change.old != 0 && !stored.estimates.has(change.label(window));
+            if is_measured && !entry.estimated {
+                for epochs in comparer.entered_periods(entry) {
+                    self.findings.splits.add(window, change, epochs);
+                }
+            }
             if let Some(reversal) = reversal(window, change, changes, ledger, self.conflicts) {
                 self.findings.add_reversal(&window.meters[meter], reversal);
             } else if overwrites(window, change, stored, self.conflicts) {

@@ -124,7 +124,9 @@ fn import_in_turn(ledger: &mut Ledger, files: &[(&Download, &File)], case: &str)
         let causes = ledger.import(&[file]);
         stops += usize::from(!causes.is_empty());
         assert!(
-            causes.iter().all(|name| OF_CORRECTIONS.contains(name)),
+            causes
+                .iter()
+                .all(|name| OF_CORRECTIONS.contains(name) || *name == "split-hour"),
             "{causes:?}: {case}"
         );
 
@@ -137,9 +139,9 @@ fn import_in_turn(ledger: &mut Ledger, files: &[(&Download, &File)], case: &str)
         }
         has_own_values |= download.origin == Origin::Measured;
 
-        // A whole hour that was accepted over a part of it is right, so the user leaves that part out.
+        // The remedy for a split hour is to leave its rows out.
         let mut file = File::clone(file);
-        if causes.contains(&"undone-correction") {
+        if causes.contains(&"split-hour") {
             let Range { start, end } = download.minutes;
             let whole_hours = FIRST + start.div_ceil(60) * 4..FIRST + end / 60 * 4;
             file.values.retain(|value| whole_hours.contains(&value.epoch));

@@ -85,6 +85,39 @@ fn quarter_hours_that_an_earlier_release_has_flattened_can_be_imported_again() {
 }
 
 #[test]
+fn a_file_that_begins_within_a_booked_hour_keeps_its_sum() {
+    let hourly = File::new("consumption", 0..780, 60, |minute| 4_000 + minute.cast_signed());
+    let finer = |start| {
+        File::new("consumption", start..DAY_MINUTES, 15, |minute| {
+            (minute % 60).cast_signed()
+        })
+    };
+
+    let mut ledger = Ledger::after(&[&hourly]);
+    for start in [735, 750, 765] {
+        assert_eq!(ledger.import(&[&finer(start)]), ["split-hour"]);
+    }
+    assert_eq!(ledger.import(&[&finer(780)]), PASSES);
+
+    let mut together = Ledger::default();
+    assert_eq!(together.import(&[&hourly, &finer(750)]), PASSES);
+    for ledger in [ledger, together] {
+        assert_eq!(ledger.values(720..810), [1_180, 1_180, 1_180, 1_180, 0, 15]);
+    }
+}
+
+#[test]
+fn quarter_hours_are_corrected_from_within_an_hour() {
+    let correction = File::new("consumption", 750..810, 15, |_| 70);
+    let varying = File::new("consumption", DAY, 15, |minute| 100 + minute.cast_signed());
+    let constant = File::new("consumption", DAY, 15, |_| 100);
+
+    for earlier in [varying, constant] {
+        assert_eq!(Ledger::after(&[&earlier, &correction]).values(750..810), [70; 4]);
+    }
+}
+
+#[test]
 fn a_cut_quarter_hour_replaces_only_a_smaller_value() {
     let weir = |minutes| File::new("production", minutes, 5, |_| 1_000);
     let [whole, cut] = [weir(DAY), weir(730..1_085)];

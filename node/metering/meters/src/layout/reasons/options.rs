@@ -93,9 +93,14 @@ fn compare_columns(numeric: NumericColumns<'_>, series: &[Series], given: Flow) 
         return Ok(());
     }
 
-    let turned = |one: &Series| Series {
-        flow: Some(given),
-        ..one.clone()
+    let turned = |one: &Series| {
+        let mut turned = one.clone();
+        turned.flow = Some(given);
+        // The line may serve another meter's file next, whose `--meter` it would override.
+        if turned.meter == table.given.options.meter {
+            turned.meter = None;
+        }
+        turned
     };
     let line = suggest::layout(table, &Vec::from_iter(series.iter().map(turned)), &[]);
     Err(contradiction::of_flow(&table.name(series[0].column), given, line))
