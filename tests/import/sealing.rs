@@ -138,7 +138,8 @@ fn gate_a_meter_that_is_new_to_over_a_week_of_sealed_epochs_gets_advice() {
             file += &format!("{start},{energy}\n");
         }
 
-        let notes = node.import(&["--seal", "--meter", meter], &[&file]).notes;
+        let options = ["--seal", "--meter", meter, "--accept", "overwritten-meter"];
+        let notes = node.import(&options, &[&file]).notes;
         notes
             .lines()
             .find(|line| line.says(phrase!("seal once")))
