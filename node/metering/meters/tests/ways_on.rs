@@ -172,7 +172,7 @@ fn a_layout_names_the_columns_of_a_days_intervals() {
         assert!(refusal.to_string().contains(line), "{refusal}");
 
         let read = read("a.csv", &file, &format!("{options}{line}"));
-        assert_eq!(read.totals(), (36_000 * days as i64, 0));
+        assert_eq!(read.totals(), (36_000 * i64::try_from(days).expect("small"), 0));
         assert_eq!((read.values[1].epoch, read.values[1].drawn), (JUNE + 1, load(1)));
     }
 
