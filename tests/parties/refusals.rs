@@ -33,7 +33,7 @@ const COMMANDS: &[(&str, &str, &[&str])] = &[
     ("market bid", "coop/fair coop/shed --energy 1kWh --price 9ct", &["operator"]),
     ("market offer", "coop/fair coop/shed --energy 1kWh --price 19ct", &["operator"]),
     ("market orders", "coop/fair coop/shed", &["operator"]),
-    ("market result", "coop/fair coop/shed --at next", &["reader"]),
+    ("market result", "coop/fair coop/shed --at next", &["reader", "operator"]),
     ("market cancel", "coop/fair coop/shed", &["operator"]),
     ("market show", "coop/fair", &["reader"]),
     ("market list", "", &["reader"]),
@@ -116,7 +116,10 @@ fn refusal(party: &Party, line: &str) -> Option<String> {
         !said.contains("access.grant") && !said.contains("Authorization"),
         "{line}: {said}"
     );
-    (!output.status.success()).then_some(said)
+
+    // No auction clears while this test runs, and only a key with all rights is told so.
+    let is_allowed = output.status.success() || said.says(phrase!("hasn't cleared"));
+    (!is_allowed).then_some(said)
 }
 
 /// Runs a command with a new key, and has the admins follow its advice until it succeeds. Returns the granted

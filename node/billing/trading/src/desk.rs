@@ -79,6 +79,14 @@ impl<'a> Desk<'a> {
         if response.code() == "not_admitted" {
             return Err(self.not_admitted(asset));
         }
+
+        // The refusal of an open book names no role, so the session has no remedy for it.
+        if response.code() == "missing_role" && response.body["error"]["role"].is_null() {
+            return Err(Error::SealedOrders {
+                asset: asset.to_owned(),
+                key: self.session.signer(),
+            });
+        }
         Ok(List::from(response.parse::<MemberOrders>(market::Orders::NAME)?))
     }
 

@@ -2,6 +2,8 @@
 
 use causes::{Command, Explain, Failure, message};
 use formatting::{cents, kwh, list, shell_word as quoted};
+use ledger::{PublicKey, Role};
+use session::refusals::how_to_grant;
 
 use crate::orders::Violation;
 
@@ -27,6 +29,10 @@ pub enum Error {
         market: String,
         asset: String,
         admission: Command,
+    },
+    SealedOrders {
+        asset: String,
+        key: Option<PublicKey>,
     },
     Suspended {
         market: String,
@@ -184,6 +190,11 @@ impl Explain for Error {
                     orders = Command::new("market orders").operands(&[market, asset])
                 ))
             }
+            Error::SealedOrders { asset, key } => Failure::refused(message!(
+                "until the gate, reading orders needs the role `operator` on {}. If that id and your key are right, {remedy}",
+                quoted(asset);
+                remedy = how_to_grant(Role::Operator, Some(asset), key.as_ref())
+            )),
             Error::NoOrders { asset, epoch } => {
                 Failure::refused(format!("{} has no orders for {epoch}", quoted(asset)))
             }
