@@ -89,10 +89,11 @@ fn gate_parties_trade_with_their_own_keys_and_their_orders_stay_sealed() {
 
     // An order that misses its gate is sent again for the next epoch, so it stays secret too.
     let late = r#"call market.setOrders marketId=grid/m assetId=coop/roof epoch=1 revision=1 orders:=[{"side":"offer","energy":1000,"price":110000}]"#;
-    assert_refused(coop, late, "gate_closed");
+    assert_eq!(run(coop, late).code, 1);
 
     grid.ok(&["backup", "backup"]);
     let from_backup = grid.ok(&["log", "-n", "999", "--from", "backup"]);
+    assert!(from_backup.contains("gate_closed"), "{from_backup}");
     assert!(from_backup.says(phrase!("they are sealed")), "{from_backup}");
     assert!(
         from_backup.says(phrase!("a bid for 1 kWh at up to 19 ct")),
